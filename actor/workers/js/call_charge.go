@@ -118,5 +118,8 @@ func serveCharged(ctx context.Context, o *object, method string, e codec.Encodin
 			return nil, refusal.WithCause(family.Refusal{})
 		}
 	}
+	if o.facet != nil {
+		return serveFacet(ctx, o, method, e, arg)
+	}
 	return serve(ctx, o, method, e, arg)
 }

@@ -15,6 +15,10 @@ import (
 // timersTime is how long an object must have had no event before its timers give way.
 const timersTime = 70 * time.Second
 
+// loadedTimersTime is timersTime for loaded code. It is less than a call waits for memory or for a
+// child, so the forgotten timers of such code fail no call.
+const loadedTimersTime = 5 * time.Second
+
 var errTimersEvicted = new(*errDropped)
 
 // evictTimers ends instances that have only timers, those with the oldest events first, until they
@@ -65,9 +69,13 @@ func (in *instance) hasOnlyStubs() bool {
 // evictWithTimers ends the instance if it still has only timers, and no recent event. The object
 // keeps its pointer, so that its next event waits until the sockets are closed.
 func (in *instance) evictWithTimers() bool {
-	o := in.object
+	o, quiet := in.object, timersTime
+	if in.iso.version.loaded != nil {
+		quiet = loadedTimersTime
+	}
+
 	o.pins.mu.Lock()
-	ends := o.pins.count == 0 && time.Since(o.lastEvent) >= timersTime && in.hasAtMost(pending.Timer)
+	ends := o.pins.count == 0 && time.Since(o.lastEvent) >= quiet && in.hasAtMost(pending.Timer)
 	if ends {
 		in.cancel(errTimersEvicted)
 	}

@@ -20,6 +20,7 @@ import (
 //	facet_call.go    how stubs reach them
 //	facet_socket.go  their WebSockets
 //	facet_loaded.go  classes from loaders
+//	facet_use.go     the limits and tails of a call to such a class
 //	facet_work.go    their work, which counts as the root's
 
 const (
@@ -253,6 +254,7 @@ func (o *object) awaitStart(ctx context.Context) (*program.Program, error) {
 
 // constructFacet runs the constructor of a facet.
 func (in *instance) constructFacet(ctx context.Context) (any, error) {
+	in.beginFacetUse(ctx)
 	class := &in.object.facet.class
 	var props any
 	if class.props != nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/workers/js/engine"
+	"github.com/ringfence/ringfence/actor/workers/js/internal/pending"
 )
 
 // The class of a facet may come from a loader. Its instance then runs in that code's child, and
@@ -83,4 +84,57 @@ func (w *loadedWorker) evictLoadedFacets() bool {
 		}
 	}
 	return evictOldest(facets, math.MaxInt) > 0
+}
+
+// evictLoadedTimers is evictLoadedFacets for a child whose facets have nothing but timers. It takes
+// one of another owner only if all places are in use.
+func (w *loadedWorker) evictLoadedTimers() (found bool) {
+	rt := w.rt
+	rt.mu.Lock()
+	all := rt.listLoadedLocked()
+	isFull := len(all) >= rt.loaders.places
+	rt.mu.Unlock()
+
+	isOwn := func(iso *isolate) bool { return iso.version.loaded.host.Worker == w.host.Worker }
+	var best *isolate
+	var oldest time.Time
+	for _, iso := range all {
+		last, ok := iso.findLastEventOfTimers()
+		if !ok || time.Since(last) < loadedTimersTime || !isOwn(iso) && !isFull {
+			continue
+		}
+		if best == nil || isOwn(iso) && !isOwn(best) ||
+			isOwn(iso) == isOwn(best) && last.Before(oldest) {
+			best, oldest = iso, last
+		}
+	}
+	if best == nil {
+		return false
+	}
+
+	for _, in := range best.listInstances() {
+		found = in.object != nil && in.evictWithTimers() || found
+	}
+	return found
+}
+
+// findLastEventOfTimers returns when the isolate last had an event. It returns false unless it has
+// objects, and those have no work but timers.
+func (iso *isolate) findLastEventOfTimers() (last time.Time, ok bool) {
+	for _, in := range iso.listInstances() {
+		o := in.object
+		if o == nil {
+			return last, false
+		}
+
+		o.pins.mu.Lock()
+		if ok = o.pins.count == 0 && in.hasAtMost(pending.Timer); ok && o.lastEvent.After(last) {
+			last = o.lastEvent
+		}
+		o.pins.mu.Unlock()
+		if !ok {
+			break
+		}
+	}
+	return last, ok
 }

@@ -169,10 +169,16 @@ var deniedFuncs = map[string]string{
 	"A handler of a trigger":     "decideMessage declineRetry",
 	"A workflow":                 "askStep endAttempt noteOutage parseDuration",
 	"A Durable Object namespace": "keyOfText keyOfName textOfKey uniqueKey",
-	"Point-in-time recovery":     "currentBookmark bookmarkForTime restoreNextSession",
-	"WebSocket hibernation": "socketHibernate socketAttach socketAttachment socketTags " +
+	recoveryFeature:              "currentBookmark bookmarkForTime restoreNextSession",
+	hibernationFeature: "socketHibernate socketAttach socketAttachment socketTags " +
 		"socketAnswered",
 }
+
+// No service can do the work of these features for a facet.
+const (
+	recoveryFeature    = "Point-in-time recovery"
+	hibernationFeature = "WebSocket hibernation"
+)
 
 // listDenied returns the feature of each function in deniedFuncs.
 var listDenied = sync.OnceValue(func() map[string]string {
@@ -187,9 +193,13 @@ var listDenied = sync.OnceValue(func() map[string]string {
 
 func deny(name string) engine.Func {
 	return func(engine.Args) (any, error) {
-		return nil, engine.Throw("Error", "%s is not available to a dynamically loaded Worker; "+
-			"give it a service in env that does the work",
-			cmp.Or(listDenied()[name], "The function "+name))
+		feature := cmp.Or(listDenied()[name], "The function "+name)
+		remedy := "; give it a service in env that does the work"
+		if feature == recoveryFeature || feature == hibernationFeature {
+			remedy = ""
+		}
+		return nil, engine.Throw("Error", "%s is not available to a dynamically loaded Worker%s",
+			feature, remedy)
 	}
 }
 

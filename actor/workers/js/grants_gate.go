@@ -159,7 +159,9 @@ func (g *gate) beginStep(t *queuedStep) error {
 	if t.wait != nil {
 		t.wait.awaited = &awaited{in, handler}
 	}
-	if in.object != nil && resultOf(handler) != noResult {
+	if u := t.findFacetUse(); u != nil && in.findLoadedCall() == nil {
+		in.guest.sent = &u.sent
+	} else if in.object != nil && resultOf(handler) != noResult {
 		in.guest.sent = g.findEventCounter(in.object)
 	}
 

@@ -163,8 +163,13 @@ func TestLoadedCodeCannotCallDeniedFunctions(t *testing.T) {
 			if name == "noteSecret" { // a child does not wait for its answer
 				continue
 			}
+			want := "available to a dynamically loaded Worker"
+			if !strings.Contains(strings.ToLower(name), "bookmark") &&
+				name != "restoreNextSession" && !strings.HasPrefix(name, "socket") {
+				want += "; give it a service in env that does the work"
+			}
 			s.gives(`try { host.`+name+`() } catch (e) { return e.message.split(" is not ")[1] }`,
-				`"available to a dynamically loaded Worker; give it a service in env that does the work"`)
+				`"`+want+`"`)
 		}
 		s.gives(`await caches.default.match("http://a.test/")`, "Error: The Cache API is not...")
 		s.gives(`return [host.listClasses(), crypto.randomUUID().length, btoa("a")]`, `[[],36,"YQ=="]`)

@@ -65,6 +65,7 @@ type isolate struct {
 	waits map[int]*wait
 
 	loadedWorkers map[int]*loadedWorker // by the numbers of their stubs; guarded by mu
+	isLate        func() bool           // nil unless the top level of loaded code runs; likewise
 }
 
 func newIsolate(rt *Runtime, v *version, g group) *isolate {
@@ -90,7 +91,7 @@ func (iso *isolate) load() error {
 		PlainFuncs: value.PlainFuncs, BorrowFuncs: nodeapi.Funcs,
 		Module: findModule, Failure: failureOf, Route: iso.route,
 		Resized: iso.chargeBudget, Matching: iso.chargeMatch, Overtime: iso.inOvertime,
-		Stopped: func() bool { return iso.life.Err() != nil }}
+		Stopped: func() bool { return iso.life.Err() != nil || iso.isLate != nil && iso.isLate() }}
 	cfg.LastMatch = v.keepsLastMatch()
 	iso.restrict(&cfg)
 	var vm *engine.VM
@@ -108,7 +109,7 @@ func (iso *isolate) load() error {
 		main, err = iso.findMain()
 	}
 	if err == nil {
-		exports, err = vm.Import(loadTime, main, "loaded")
+		exports, err = iso.importMain(main)
 	}
 	if err == nil && v.isOnV8() { // the base must not include garbage
 		err = vm.Collect()

@@ -24,6 +24,7 @@ import (
 // loaders is the state of all loader bindings. Runtime.mu guards it.
 type loaders struct {
 	places    int // for children
+	startup   loader.Startup
 	cache     loader.Cache[loadedID, *loadedWorker]
 	throttles map[string]*lineThrottle // by the name of the loading Worker
 	freed     chan struct{}            // closed when a child may have left; nil if nobody waits

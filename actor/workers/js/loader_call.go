@@ -131,6 +131,9 @@ func (s *step) findUsage() *loadedUsage {
 	if c := s.in.findLoadedCall(); c != nil {
 		return &c.usage
 	}
+	if u := s.findFacetUse(); u != nil {
+		return &u.usage
+	}
 	if s.sc.event.usage == nil {
 		s.sc.event.usage = new(loadedUsage)
 	}

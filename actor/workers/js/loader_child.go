@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/workers/js/engine"
+	"github.com/ringfence/ringfence/actor/workers/js/internal/budget"
 	"github.com/ringfence/ringfence/actor/workers/js/internal/loader"
 	"github.com/ringfence/ringfence/actor/workers/program"
 )
@@ -28,7 +29,8 @@ const (
 var errTooManyLoaded = &actor.Error{Code: actor.CodeOverloaded, Outcome: actor.DidNotRun,
 	Retryable: true, Overloaded: true, RetryAfter: time.Second,
 	Message: "cannot start the loaded Worker: too many others are running in this process; run " +
-		"fewer at once, read or cancel their responses, or add nodes"}
+		"fewer at once, read or cancel their responses, abort facets that are no longer needed, " +
+		"or add nodes"}
 
 // acquire is Runtime.acquire for loaded code. It may wait for a place. req may be nil.
 func (w *loadedWorker) acquire(req *Request) (*isolate, error) {
@@ -50,7 +52,7 @@ func (w *loadedWorker) acquire(req *Request) (*isolate, error) {
 		if iso != nil || err != nil {
 			return iso, err
 		}
-		if w.evictLoadedFacets() {
+		if w.evictLoadedFacets() || w.evictLoadedTimers() {
 			continue
 		}
 
@@ -172,6 +174,33 @@ func (iso *isolate) findMain() (*engine.Module, error) {
 	return &engine.Module{Name: bundleName, Source: joined.Bytes(0)}, nil
 }
 
+var errSlowStartup = &engine.Thrown{Name: "Error",
+	Message: "Script startup exceeded CPU time limit."}
+
+// importMain runs the top level of the version. Call it with the isolate's lock held.
+func (iso *isolate) importMain(main *engine.Module) (exports any, err error) {
+	rt := iso.rt
+	if iso.version.loaded == nil {
+		return iso.vm.Import(loadTime, main, "loaded")
+	}
+
+	rt.mu.Lock()
+	limits := rt.loaders.startup
+	rt.mu.Unlock()
+	began, wasLate := rt.readClock(), false
+	iso.isLate = func() bool {
+		wasLate = limits.IsLate(rt.readClock()-began, iso.vm.Spent())
+		return wasLate
+	}
+	defer func() { iso.isLate = nil }()
+
+	exports, err = iso.vm.Import(limits.FindCPU(len(main.Source)), main, "loaded")
+	if wasLate || errors.Is(err, engine.ErrTime) {
+		return nil, errSlowStartup
+	}
+	return exports, err
+}
+
 // viewStacks returns stacks that are mapped once a child has joined the modules.
 func (w *loadedWorker) viewStacks() *stacks {
 	return &stacks{func() *sourcemap.Consumer {
@@ -198,15 +227,21 @@ func (iso *isolate) failStart(err error) error {
 	text := cmp.Or(explainLoadedBreak(err), err.Error())
 	if e, ok := errors.AsType[*engine.Exception](err); ok {
 		text = "Uncaught " + v.stacks.after(e.Text, e.Stack)
+	} else if err == errSlowStartup {
+		text = errSlowStartup.Message
 	}
 	return engine.Throw("Error", "Failed to start Worker:\n%s", v.redactor.Replace(text))
 }
 
-// explainLoadedBreak returns workerd's text if the code has exceeded a limit, and otherwise "".
+// explainLoadedBreak returns "" unless the code has exceeded a limit. The texts for its own limits
+// are workerd's.
 func explainLoadedBreak(err error) string {
 	switch {
 	case errors.Is(err, engine.ErrTime):
 		return "Worker exceeded CPU time limit."
+	case errors.Is(err, errOverdrawn):
+		return "cannot give the loaded Worker more memory: --workers-budget is used up; run " +
+			"fewer at once, or raise it"
 	case errors.Is(err, engine.ErrMemory):
 		return "Worker exceeded memory limit."
 	}
@@ -218,6 +253,9 @@ func explainLoadedBreak(err error) string {
 func (iso *isolate) noteLoadedBreak(in *instance, err error) {
 	if !errors.Is(err, engine.ErrLost) {
 		iso.culprit.Store(iso.findCulprit(in, err))
+	}
+	if errors.Is(err, errOverdrawn) {
+		_ = iso.rt.budget.Refuse(budget.Isolates) // counts it
 	}
 	iso.write(slog.LevelWarn, "its process has ended: "+err.Error())
 

@@ -35,7 +35,7 @@ func (iso *isolate) admitLine(s *step, text string) (string, bool) {
 		return text, true
 	}
 	var logged *int
-	if s != nil && s.in.object == nil { // an object's task may last for days
+	if s != nil && (s.in.object == nil || s.findFacetUse() != nil) { // a task may last for days
 		logged = &s.findUsage().logged
 	}
 

@@ -10,13 +10,14 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/workers/js/engine"
+	"github.com/ringfence/ringfence/actor/workers/js/internal/budget"
 	"github.com/ringfence/ringfence/actor/workers/js/internal/loader"
 	"github.com/ringfence/ringfence/actor/workers/program"
 )
 
 // Each service in the field tails gets one event after each call of a loaded entrypoint, once the
-// call's streams and promises of waitUntil have ended. Nobody waits for that, and nothing is
-// repeated.
+// call's streams and promises of waitUntil have ended. For a facet, whose later work belongs to no
+// call, the event follows the reply. Nobody waits for that, and nothing is repeated.
 
 // loadedTrace gathers the event of one call.
 type loadedTrace struct {
@@ -32,10 +33,15 @@ func (c *loadedCall) noteServed(in *instance) {
 	if c == nil {
 		return
 	}
-	c.served = in
-	if len(c.worker.code.Tails) > 0 {
-		c.trace = &loadedTrace{began: time.Now()}
+	c.served, c.trace = in, c.worker.newTrace()
+}
+
+// newTrace returns nil if the Worker has no tails.
+func (w *loadedWorker) newTrace() *loadedTrace {
+	if len(w.code.Tails) == 0 {
+		return nil
 	}
+	return &loadedTrace{began: time.Now()}
 }
 
 // findTrace returns nil unless a tail watches the step. s may be nil.
@@ -45,6 +51,9 @@ func (s *step) findTrace() *loadedTrace {
 	}
 	if c := s.in.findLoadedCall(); c != nil {
 		return c.trace
+	}
+	if u := s.findFacetUse(); u != nil {
+		return u.trace
 	}
 	return nil
 }
@@ -86,62 +95,87 @@ func (u *serviceUse) sendTails(req *Request, e ServiceEvent, status int, err err
 		return
 	}
 
-	event, outcome := loader.Event{Method: req.Method}, "ok"
+	event := loader.Event{Method: req.Method}
 	if !e.RPC {
 		event = loader.Event{Request: loader.NewRequest(req.Method, req.URL, req.Header)}
 		if err == nil {
 			event.Response = &loader.Response{Status: status}
 		}
 	}
-	switch t, isThrown := errors.AsType[*thrown](err); {
-	case err == nil, isThrown && e.RPC: // as in workerd, a method's exception is its result
-	case isThrown:
-		outcome = "exception"
-		c.trace.addUncaught(c.served.iso.version, t.Error(), t.stack)
-	case errors.Is(err, engine.ErrTime):
-		outcome = "exceededCpu"
-	case errors.Is(err, engine.ErrMemory):
-		outcome = "exceededMemory"
-	case errors.Is(err, context.Canceled):
-		outcome = "canceled"
-	default:
-		outcome = "exception"
-		c.trace.addUncaught(c.served.iso.version, "Error: "+err.Error(), "")
-	}
+	in := c.served
+	outcome := c.trace.noteEnd(in.iso.version, event, err)
 
-	context.AfterFunc(c.served.life, func() {
-		text := c.trace.finish(u.Export, outcome, event)
-		for _, address := range c.worker.code.Tails {
-			go u.sendTail(address, text)
-		}
+	context.AfterFunc(in.life, func() {
+		s := tailSender{ctx: in.request.ctx, iso: in.iso, log: in.log(), caller: in, depth: u.depth,
+			versionKey: u.versionKey, account: u.account}
+		s.send(c.trace.finish(u.Export, outcome, event, false))
 	})
 }
 
+// noteEnd takes the error of a call, and returns its outcome.
+func (t *loadedTrace) noteEnd(v *version, event loader.Event, err error) string {
+	switch e, isThrown := errors.AsType[*thrown](err); {
+	case err == nil:
+		return "ok"
+	case isThrown && event.Request == nil: // as in workerd, a method's exception is its result
+		return "ok"
+	case isThrown:
+		t.addUncaught(v, e.Error(), e.stack)
+	case errors.Is(err, engine.ErrTime):
+		return "exceededCpu"
+	case errors.Is(err, engine.ErrMemory):
+		return "exceededMemory"
+	case errors.Is(err, context.Canceled):
+		return "canceled"
+	default:
+		t.addUncaught(v, "Error: "+err.Error(), "")
+	}
+	return "exception"
+}
+
 // finish returns the argument of the tails in JSON.
-func (t *loadedTrace) finish(export, outcome string, event loader.Event) string {
+func (t *loadedTrace) finish(export, outcome string, event loader.Event, isObject bool) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if export != "default" {
 		t.Entrypoint = export
 	}
-	t.Outcome, t.Event = outcome, event
+	t.Outcome, t.Event, t.IsObject = outcome, event, isObject
 	t.Began = t.began.UnixMilli()
 	t.WallTime = time.Since(t.began).Milliseconds()
 	t.CPUTime = t.cpu.Milliseconds()
 	return t.Encode()
 }
 
-// sendTail runs the handler of one tail. It counts as a further level of the call, which bounds
+// tailSender is what the tails inherit from a call of loaded code.
+type tailSender struct {
+	ctx context.Context
+	iso *isolate // of the loaded code
+	log *slog.Logger
+
+	caller     *instance
+	depth      int
+	versionKey string
+	account    *budget.Account
+}
+
+func (s tailSender) send(events string) {
+	for _, address := range s.iso.version.loaded.code.Tails {
+		go s.sendTo(address, events)
+	}
+}
+
+// sendTo runs the handler of one tail. It counts as a further level of the call, which bounds
 // tails that load code with tails.
-func (u *serviceUse) sendTail(address, events string) {
-	from, host := u.loaded.served, u.loaded.worker.host
+func (s tailSender) sendTo(address, events string) {
+	host := s.iso.version.loaded.host
 	b, isLoopback, _ := findService(host, address)
-	tail := &serviceUse{Binding: b, isLoopback: isLoopback, caller: from, depth: u.depth + 1,
-		versionKey: u.versionKey, account: u.account, charge: serviceOverhead + len(events)}
+	tail := &serviceUse{Binding: b, isLoopback: isLoopback, caller: s.caller, depth: s.depth + 1,
+		versionKey: s.versionKey, account: s.account, charge: serviceOverhead + len(events)}
 	if b.Target == host.Worker {
 		tail.target = host
-	} else if workers, ok := from.iso.rt.cfg.Source.(program.Workers); ok {
-		tail.target = workers.ForWorker(b.Target, u.versionKey)
+	} else if workers, ok := s.iso.rt.cfg.Source.(program.Workers); ok {
+		tail.target = workers.ForWorker(b.Target, s.versionKey)
 	}
 
 	var err error
@@ -154,12 +188,14 @@ func (u *serviceUse) sendTail(address, events string) {
 		err = tail.account.Take(tail.charge)
 	}
 	if err != nil {
-		from.logLoaded(from.request.ctx, slog.LevelWarn, "a tail gets no event: "+err.Error())
+		if text, ok := s.iso.admitLine(nil, "a tail gets no event: "+err.Error()); ok {
+			s.log.WarnContext(s.ctx, s.iso.version.cleanLine(text))
+		}
 		return
 	}
 	defer tail.release()
 
-	ctx, cancel := context.WithTimeout(from.request.ctx, lingerTime)
+	ctx, cancel := context.WithTimeout(s.ctx, lingerTime)
 	defer cancel()
 	path := "/" + tail.nameExport()
 	req := &Request{Method: "tail", URL: path, service: tail}

@@ -240,7 +240,10 @@ func TestALoadedLeakStopsBeforeTheHost(t *testing.T) {
 		"for (let i = 0; i < arg; i++) all.push(new Uint8Array(1 << 20)); return 0")), 20)`, "0")
 	s.is(`return use(env.LOADER.load(code("globalThis.all = [];" +
 		"for (let i = 0; i < arg; i++) all.push(new Uint8Array(1 << 20)); return 0")), 110)`,
-		"Error: Worker exceeded memory limit.")
+		"Error: cannot give the loaded Worker more memory: --workers-budget is used up...")
+	if s.rt.Memory().Refused == 0 {
+		t.Error("doctor does not learn that the budget was used up")
+	}
 }
 
 func TestLoadedLinesAppearUnderTheirHost(t *testing.T) {
@@ -373,4 +376,32 @@ func TestALoadedLoopDelaysNoStop(t *testing.T) {
 		bytes := s.rt.Memory().Bytes
 		return s.rt.Requests()+s.rt.Isolates().Loaded+bytes["programs"]+bytes["calls"] == 0
 	})
+}
+
+func TestTheTopLevelOfLoadedCodeIsLimited(t *testing.T) {
+	t.Parallel()
+	s := newLoaderSite(t, js.Config{})
+	start := func(top string) string {
+		return fmt.Sprintf(`return use(env.LOADER.load({ ...counter, limits: { cpuMs: 50 },
+			modules: { "main.js": %q + counter.modules["main.js"] } }))`, top)
+	}
+	const exceeded = "Error: Failed to start Worker:\nScript startup exceeded CPU time limit."
+	const slow = "for (let i = 0; i < 4e6; i++);"
+
+	s.rt.LimitStartup(time.Hour, time.Hour)
+	s.is(start(slow), "1") // cpuMs does not apply
+	s.rt.LimitStartup(time.Millisecond, time.Hour)
+	s.is(start(slow), exceeded)
+
+	s.rt.LimitStartup(time.Hour, 0) // as on a machine that is very busy
+	s.is(start(""), "1")
+	s.is(start("for (;;);"), exceeded)
+}
+
+func TestLoadedCodeGetsNoAdviceThatCannotHelp(t *testing.T) {
+	t.Parallel()
+	s := newLoaderSite(t, js.Config{})
+	s.is(`return use(env.LOADER.load(code(
+		"const f = () => f() + 1; try { f() } catch (e) { return e.message }")))`,
+		`"stack overflow"`)
 }

@@ -342,7 +342,9 @@ func (o *object) eventOn(ctx context.Context, in *instance, name string, args ..
 	}
 	span := o.rt.beginSpan(in.iso.version.Program, name)
 	defer span.count()
+	use := in.beginFacetUse(ctx)
 	v, err := in.event(ctx, nil, name, args...)
+	use.noteResult(name, args, v, err)
 	span.noteResult(ctx, name, v, err)
 	if t, ok := errors.AsType[*thrown](err); ok && t.name != noMethod {
 		level := slog.LevelInfo

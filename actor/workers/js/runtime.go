@@ -178,6 +178,7 @@ func New(cfg Config) *Runtime {
 		versions: map[*program.Program]*version{}, fresh: map[int]uint64{},
 		cachePool: newCachePool(cfg, b), caches: map[string]*cache.Cache{}}
 	rt.loaders.places = loader.MaxChildren(b.Limit())
+	rt.loaders.startup = loader.Startup{CPU: loader.StartupCPU, Wall: loadTime}
 	rt.outbox = b.Account(budget.Bodies)
 	rt.transport.offline = cfg.Offline
 	rt.stopRelief = b.OnPressure(rt.relievePressure)

@@ -121,6 +121,9 @@ func (in *instance) reportLoss(why error, lost []pending.Work) {
 		reason = "the object has had no event for 15 minutes"
 	case errTimersEvicted:
 		reason = "memory is short, and the object has had only timers for 70 seconds"
+		if in.iso.version.loaded != nil {
+			reason = "room is short, and the facet has had only timers"
+		}
 	}
 	rt.cfg.Logger.Warn("unfinished work was cut off", "worker", in.iso.version.Worker,
 		"in", in.name(), "waitUntil", n[promiseWork], "streams", n[streamWork],

@@ -35,7 +35,7 @@ const thrownMessage = lib.MJS_PROP_WRITABLE | lib.MJS_PROP_CONFIGURABLE | lib.MJ
 
 // addAdvice returns message with limitAdvice, if the engine has met one of lowerLimits.
 func (vm *VM) addAdvice(message value) (advised value, ok bool) {
-	if vm.isConstructingError() {
+	if vm.served || vm.isConstructingError() { // a sandbox never runs on V8
 		return advised, false
 	}
 	text := vm.text(message)

@@ -17,6 +17,7 @@ type Trace struct {
 	Logs       []Log       `json:"logs"`
 	Exceptions []Exception `json:"exceptions"`
 	Truncated  bool        `json:"truncated"`
+	IsObject   bool        `json:"-"` // the call was one of a facet
 
 	size int
 }
@@ -103,11 +104,15 @@ func (t *Trace) take(n int) bool {
 func (t Trace) Encode() string {
 	t.Logs = append([]Log{}, t.Logs...)
 	t.Exceptions = append([]Exception{}, t.Exceptions...)
+	model := "stateless"
+	if t.IsObject {
+		model = "durableObject"
+	}
 	text, _ := json.Marshal([]any{struct {
 		Trace
 		ScriptName  *string `json:"scriptName"`
 		Model       string  `json:"executionModel"`
 		Diagnostics [0]any  `json:"diagnosticsChannelEvents"`
-	}{Trace: t, Model: "stateless"}}) // AddLog has checked the messages
+	}{Trace: t, Model: model}}) // AddLog has checked the messages
 	return string(text)
 }
