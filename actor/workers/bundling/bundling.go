@@ -29,7 +29,7 @@ func WithSourceMap(code, sourceMap []byte) []byte {
 		[]byte("\n//# sourceMappingURL=data:application/json;base64,")), sourceMap)
 }
 
-// HasWord reports whether code has a word. It is far quicker than a regular expression, on megabytes.
+// HasWord reports whether code has a word. On megabytes, a regular expression is far slower.
 func HasWord(code []byte, word string) bool {
 	inWord := func(i int) bool {
 		return i >= 0 && i < len(code) && (code[i] == '_' || code[i] == '$' ||

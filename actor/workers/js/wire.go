@@ -42,7 +42,7 @@ const (
 	// callWithStreams is callPayload or callWithStubs for arguments whose streams follow: see
 	// payload_flow.go.
 	callWithStreams = 'w'
-	// callSocket is the event of a facet's WebSocket, and stays in its process: see facet_socket.go.
+	// callSocket is an event of a facet's WebSocket, within one process: see facet_socket.go.
 	callSocket = 'k'
 )
 

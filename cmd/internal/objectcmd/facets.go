@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
@@ -13,6 +14,7 @@ import (
 func AddFacetFlag(c *cobra.Command) func() ops.FacetPath {
 	names := c.Flags().StringArray("facet", nil,
 		"read the facet with this `name`, with %00 for NUL; repeat it for a facet's facet")
+	cli.MarkVerbatim(c.Flags().Lookup("facet"))
 	return func() ops.FacetPath { return ops.NewFacetPath(*names) }
 }
 

@@ -72,6 +72,7 @@ func TestDataToolsKnowAWorkersFacets(t *testing.T) {
 	c.does("sql", "Desk/a", notes).says(`\ngood\n`)
 	c.does("sql", "Desk/a", notes, "--facet", "Agent%00ann", "--facet", "tool").says(`\ngood\+\+\n`)
 	c.refuses("sql", "Desk/a", notes, "--facet", "tool").says("it stores nothing")
+	c.refuses("sql", "Desk/a", notes, "--facet", "").says("it stores nothing") // a valid name
 	c.does("export", "Desk/a", "--db", "root.db").says("facets have databases")
 	c.does("export", "Desk/a", "--db", "facet.db", "--facet", "Agent%00ann")
 	c.refuses("import", "--db", "root.db", "Desk/a", "--replace").says("has facets")

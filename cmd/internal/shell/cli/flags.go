@@ -38,11 +38,16 @@ var forms = map[string]string{
 	bytesKind:  "a number of bytes, such as 67108864, 64MB or 64MiB",
 }
 
+const verbatim = "verbatim"
+
+// MarkVerbatim exempts a flag from [LenientFlags], because even an empty value has a meaning.
+func MarkVerbatim(f *pflag.Flag) { f.Annotations = map[string][]string{verbatim: {}} }
+
 // LenientFlags makes the flags of a command and its subcommands lenient.
 func LenientFlags(c *cobra.Command) {
 	wrap := func(f *pflag.Flag) {
 		kind := f.Value.Type()
-		if _, done := f.Value.(lenient); done || kind == "bool" {
+		if _, done := f.Value.(lenient); done || kind == "bool" || f.Annotations[verbatim] != nil {
 			return
 		}
 		if name, _ := pflag.UnquoteUsage(f); kind == "int" && name == bytesKind {
