@@ -127,6 +127,9 @@ func (l limiting) report(text string, failed bool) {
 	if seam.IsNoSpace(text) {
 		return
 	}
+	if l.r.isNested() { // its parent gets the error, and may not even trust its code
+		return
+	}
 
 	s, key, now := l.r.s, l.failingKey(), time.Now()
 	l.r.class.limited.Store(true)

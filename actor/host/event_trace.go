@@ -161,7 +161,7 @@ func (r *run) report(err *actor.Error) {
 	}
 	part.trim(rec)
 	rec.Schedule = r.scheduleName()
-	setOutcome(rec, err)
+	setOutcome(rec, r.nameFacetIn(err))
 	notes.addTo(rec, r.isRecorded())
 	part.addEvidence(rec)
 	keep = keep || notes != nil && notes.uncaught.Load() != nil

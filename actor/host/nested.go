@@ -1,6 +1,7 @@
 package host
 
 import (
+	"fmt"
 	"strings"
 	"sync/atomic"
 
@@ -271,4 +272,16 @@ func (s *ownedShard) endNested(id actor.ID, err *actor.Error) {
 func (b *instance) facetPath() string {
 	_, path := shard.SplitNested(b.id().Key)
 	return strings.Join(path, "/")
+}
+
+// nameFacetIn returns the error of an event as its record shows it, under the root's ID.
+func (r *run) nameFacetIn(err *actor.Error) *actor.Error {
+	if err == nil || !r.isNested() {
+		return err
+	}
+	_, path := shard.SplitNested(r.Object.Key)
+	e := *err
+	e.Object = rootOf(e.Object)
+	e.Message += fmt.Sprintf(" (in the facet %q)", strings.Join(path, "/"))
+	return &e
 }

@@ -485,6 +485,42 @@ func TestNestedEventsKeepToOneBatch(t *testing.T) {
 	})
 }
 
+func TestANestedFailureIsItsParentsBusiness(t *testing.T) {
+	overfill := func(ctx context.Context, p *probe) (string, error) {
+		return "", scriptOf(p).Transaction(ctx, func(private.Savepoint) (err error) {
+			for i := 0; i <= actor.MaxBatchBytes>>20 && err == nil; i++ {
+				err = p.st.Put(ctx, fmt.Sprint(i), strings.Repeat("x", 1<<20))
+			}
+			return err
+		})
+	}
+	inTree(t, Options{}, func(t *testing.T, w *tree) {
+		w.auto()
+		read := func() []*tail.Record {
+			a, err := w.h.Tail().Read(t.Context(), &tail.Question{Reader: "test"})
+			if err != nil {
+				t.Fatal(err)
+			}
+			return a.Records
+		}
+		read()
+		w.finish(w.start("ab", overfill))
+		if all := w.h.Failing(0); len(all) > 0 {
+			t.Errorf("doctor blames the root for %+v", all)
+		}
+
+		var texts string
+		for _, r := range read() {
+			if r.Error != nil {
+				texts += *r.Error + "\n"
+			}
+		}
+		if !strings.Contains(texts, `(in the facet "a/b")`) || strings.Contains(texts, "\x00") {
+			t.Errorf("the tail has the errors %q", texts)
+		}
+	})
+}
+
 func TestOthersSeeOnlyTheRoot(t *testing.T) {
 	var asked []actor.Access
 	authorize := func(_ context.Context, a actor.Access) error {
