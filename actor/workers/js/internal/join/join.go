@@ -52,6 +52,7 @@ func Join(main string, modules []Module) (code, sourceMap []byte, err error) {
 	for _, m := range modules {
 		m.Name = path.Clean(m.Name)
 		if path.IsAbs(m.Name) || escapes(m.Name) {
+			//lint:ignore ST1005 programs see this as an exception
 			return nil, nil, fmt.Errorf("TypeError: Invalid module name %q.", m.Name)
 		}
 		j.modules[m.Name] = m
@@ -59,6 +60,7 @@ func Join(main string, modules []Module) (code, sourceMap []byte, err error) {
 	if m, ok := j.modules[j.main]; !ok {
 		return nil, nil, errors.New("Error: No such module: " + main)
 	} else if m.Kind != "js" {
+		//lint:ignore ST1005 programs see this as an exception
 		return nil, nil, errors.New("TypeError: Main module must be an ES module.")
 	}
 

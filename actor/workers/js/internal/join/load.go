@@ -66,6 +66,7 @@ func (j *joiner) text(a api.OnLoadArgs) (string, error) {
 	case "data":
 		return bundling.DataModule(m.Source), nil
 	}
+	//lint:ignore ST1005 programs see this as an exception
 	return "", fmt.Errorf("TypeError: The module %q has the unknown type %q.", name, m.Kind)
 }
 
