@@ -90,8 +90,8 @@ func loadersAndFacets() project {
 	p := newOperations("",
 		[]computation{{name: "load/1", what: "new Workers loaded and called", batch: 1,
 			paced: true}},
-		inSizes("loadedCall", "bytes echoed by a loaded Worker", 100),
-		inSizes("serviceCall", "bytes echoed by a service binding", 100),
+		inSizes("loadedCall", "calls of one stub of a loaded Worker", 1, 100),
+		inSizes("serviceCall", "calls of a service binding", 1, 100),
 		inSizes("facetCall", "calls of a facet in one event", 1, 100),
 	)
 	p.loads = true

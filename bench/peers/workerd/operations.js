@@ -124,11 +124,7 @@ const inObject = {
   },
   facetCall(n, _, ctx) {
     const facet = ctx.facets.get("echo", () => ({ class: ctx.exports.Facet }))
-    return async () => {
-      let sum = 0
-      for (let i = 0; i < n; i++) sum += await facet.echo(i)
-      return sum
-    }
+    return () => echoEach(facet, n)
   },
 }
 
@@ -137,6 +133,17 @@ async function callDatabases(n, method) {
   for (let i = 0; i < n; i += 50) {
     await Promise.all(range(50).map((j) => stubOf(`database ${i + j}`)[method](i + j)))
   }
+}
+
+/**
+ * Calls a stub n times, one call after another.
+ * @param {any} stub
+ * @param {number} n
+ */
+async function echoEach(stub, n) {
+  let sum = 0
+  for (let i = 0; i < n; i++) sum += await stub.echo(i)
+  return sum
 }
 
 let loads = 0
@@ -153,14 +160,8 @@ const makeCode = () => ({
 /** @type {Record<string, Operation>} */
 const calls = {
   load: (n) => () => env.LOADER.load(makeCode()).getEntrypoint().echo(n),
-  loadedCall(n) {
-    const bytes = makeBytes(n)
-    return () => env.LOADER.get("echo", makeCode).getEntrypoint().echo(bytes)
-  },
-  serviceCall(n) {
-    const bytes = makeBytes(n)
-    return () => env.SERVICE.echo(bytes)
-  },
+  loadedCall: (n) => () => echoEach(env.LOADER.get("echo", makeCode).getEntrypoint(), n),
+  serviceCall: (n) => () => echoEach(env.SERVICE, n),
   rpcBytes(n) {
     const bytes = makeBytes(n)
     return () => stubOf("echo").echo(bytes)
