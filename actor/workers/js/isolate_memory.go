@@ -14,6 +14,7 @@ import (
 type isolateMemory struct {
 	base, used, shares, weight atomic.Int64
 
+	inBudget   atomic.Int64 // charged and overhead together
 	garbage    atomic.Int64 // the shares of ended instances that are not freed yet
 	lowest     atomic.Int64 // of used, since the last collection
 	collecting atomic.Bool  // a goroutine of collectSoon has not finished
@@ -90,6 +91,7 @@ func (iso *isolate) chargeMatch(bytes int) bool {
 
 func (iso *isolate) charge(bytes int) {
 	iso.rt.budget.Add(budget.Isolates, bytes)
+	iso.memory.inBudget.Add(int64(bytes))
 	if iso.workflow != "" {
 		iso.rt.passBytes.Add(int64(bytes))
 	}

@@ -240,8 +240,8 @@ func explainLoadedBreak(err error) string {
 	case errors.Is(err, engine.ErrTime):
 		return "Worker exceeded CPU time limit."
 	case errors.Is(err, errOverdrawn):
-		return "cannot give the loaded Worker more memory: --workers-budget is used up; run " +
-			"fewer at once, or raise it"
+		return "cannot give the loaded Worker more memory: its half of --workers-budget is used " +
+			"up; run fewer at once, or raise the budget"
 	case errors.Is(err, engine.ErrMemory):
 		return "Worker exceeded memory limit."
 	}
@@ -268,9 +268,29 @@ func (iso *isolate) noteLoadedBreak(in *instance, err error) {
 // growing before any deployed code has to.
 func (iso *isolate) findRoom() int {
 	if iso.version.loaded != nil {
-		return iso.rt.budget.Room() - iso.rt.cfg.Memory
+		return min(iso.rt.budget.Room(), iso.rt.makeLoadedRoom()) - iso.rt.cfg.Memory
 	}
 	return iso.rt.budget.Room()
+}
+
+// makeLoadedRoom returns what is left of the half of the budget that loaded code may have, and
+// closes idle children if that is used up. Busy children cannot be evicted, so without this bound
+// they could keep all deployed code waiting for memory.
+func (rt *Runtime) makeLoadedRoom() int {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	all, room := rt.listLoadedLocked(), rt.budget.Limit()/2
+	for _, iso := range all {
+		room -= int(iso.memory.inBudget.Load())
+	}
+
+	for _, iso := range all {
+		if room < 0 && iso.users == 0 {
+			room += int(iso.memory.inBudget.Load())
+			rt.discardIdle(iso)
+		}
+	}
+	return room
 }
 
 // countLoadedLocked adds the figures of loaders.

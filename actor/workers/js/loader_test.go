@@ -240,10 +240,25 @@ func TestALoadedLeakStopsBeforeTheHost(t *testing.T) {
 		"for (let i = 0; i < arg; i++) all.push(new Uint8Array(1 << 20)); return 0")), 20)`, "0")
 	s.is(`return use(env.LOADER.load(code("globalThis.all = [];" +
 		"for (let i = 0; i < arg; i++) all.push(new Uint8Array(1 << 20)); return 0")), 110)`,
-		"Error: cannot give the loaded Worker more memory: --workers-budget is used up...")
+		"Error: cannot give the loaded Worker more memory: its half of --workers-budget...")
 	if s.rt.Memory().Refused == 0 {
 		t.Error("doctor does not learn that the budget was used up")
 	}
+}
+
+func TestLoadedCodeLeavesHalfOfTheBudget(t *testing.T) {
+	t.Parallel()
+	s := newLoaderSite(t, js.Config{Budget: 320 << 20})
+	const hog = `const hog = (id, waits) => use(env.LOADER.get(id, () => code(
+			"globalThis.kept = new Uint8Array(50 << 20).fill(1); if (arg) await env.s.wait()",
+			{ env: { s: ctx.exports.Service({}) } })), waits)
+		`
+	s.is(hog+`for (const id of "abcd") await hog(id); return 0`, "0") // idle ones make way
+
+	s.is(hog+`shared.waiting = 0; shared.gate = new Promise(f => shared.open = f)
+		ctx.waitUntil(Promise.all([hog("e", true), hog("f", true)]))
+		await until(() => shared.waiting === 2)
+		return hog("g").finally(shared.open)`, "Error: cannot give the loaded Worker more memory...")
 }
 
 func TestLoadedLinesAppearUnderTheirHost(t *testing.T) {

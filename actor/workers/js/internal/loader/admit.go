@@ -12,8 +12,13 @@ type Child struct {
 	UsedAt time.Duration
 }
 
+// Bounds of the children of a process. An empty child takes about a third of budgetPerChild.
+const budgetPerChild, fewestChildren, mostChildren = 32 << 20, 8, 128
+
 // MaxChildren returns how many children a process with a budget of so many bytes may have.
-func MaxChildren(budget int) int { return min(max(budget/(8<<20), 8), 128) }
+func MaxChildren(budget int) int {
+	return min(max(budget/budgetPerChild, fewestChildren), mostChildren)
+}
 
 // Admit decides whether owner may start a further child, and which idle ones must close first.
 //
