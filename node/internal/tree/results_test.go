@@ -312,6 +312,12 @@ func TestSpeedPageQuotesTheResults(t *testing.T) {
 		quote("%s | %s | %s | %s |", work.quoted, on("QuickJS"), on("V8"), on("workerd"))
 	}
 
+	loaders := func(row string) string { return r.cell("loaders", "CPU time in µs", row) }
+	quote("call take %s ms", r.note("loaders", "latency"))
+	quote("occupies %s MiB", r.note("loaders", "child"))
+	quote("costs %s µs of CPU time", loaders("load/1"))
+	quote("calls cost %s µs, against %s", loaders("loadedCall/100"), loaders("serviceCall/100"))
+
 	store := func(keys ...string) string { return r.cell("stores", "Ringfence", keys...) }
 	quote("serves %s reads or %s writes", store("KV get"), store("KV put", "16"))
 	quote("serves %s primary-key reads or %s updates", store("D1 SELECT by primary key"),
