@@ -129,6 +129,7 @@ func TestLoadedCodeCannotKeepItselfRunning(t *testing.T) {
 }
 
 func TestALoadedFacetsOwnCallsShareItsCPULimit(t *testing.T) {
+	skipIfInstrumented(t)
 	t.Parallel()
 	p := newLoadingPad(t, js.Config{})
 	for _, isBelow := range []bool{false, true} {

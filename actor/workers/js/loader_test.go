@@ -57,6 +57,14 @@ func newLoaderSite(t *testing.T, cfg js.Config) site {
 	return site{t, w.Runtime, p, w}
 }
 
+// skipIfInstrumented is for tests near a limit of memory or CPU time. The kernel's figures for a
+// child include the race detector's, which are several times larger.
+func skipIfInstrumented(t *testing.T) {
+	if slowtest.Instrumented {
+		t.Skip("the instrumentation would exceed the limits")
+	}
+}
+
 // eventually waits for a condition, and describes the runtime if that never holds.
 func (s site) eventually(what string, holds func() bool) {
 	s.t.Helper()
@@ -234,6 +242,7 @@ func TestTheLowerLimitOfSubrequestsApplies(t *testing.T) {
 }
 
 func TestALoadedLeakStopsBeforeTheHost(t *testing.T) {
+	skipIfInstrumented(t)
 	t.Parallel()
 	s := newLoaderSite(t, js.Config{Budget: 96 << 20})
 	s.is(`return use(env.LOADER.load(code("globalThis.all = [];" +
@@ -247,6 +256,7 @@ func TestALoadedLeakStopsBeforeTheHost(t *testing.T) {
 }
 
 func TestLoadedCodeLeavesHalfOfTheBudget(t *testing.T) {
+	skipIfInstrumented(t)
 	t.Parallel()
 	s := newLoaderSite(t, js.Config{Budget: 320 << 20})
 	const hog = `const hog = (id, waits) => use(env.LOADER.get(id, () => code(
@@ -414,6 +424,7 @@ func TestTheTopLevelOfLoadedCodeIsLimited(t *testing.T) {
 }
 
 func TestLoadedCodeGetsNoAdviceThatCannotHelp(t *testing.T) {
+	skipIfInstrumented(t)
 	t.Parallel()
 	s := newLoaderSite(t, js.Config{})
 	s.is(`return use(env.LOADER.load(code(
