@@ -153,7 +153,7 @@ func FuzzCallsOfLoadedCode(f *testing.F) {
 	f.Add([]byte("choices for the calls of loaded code"))
 	f.Fuzz(func(t *testing.T, choices []byte) {
 		if len(choices) < 8 || len(choices) > 4096 {
-			t.Skip()
+			t.Skip("too few choices for a call, or so many that a run is slow")
 		}
 		runStorm(t, [][]byte{choices})
 	})

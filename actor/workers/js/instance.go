@@ -29,7 +29,8 @@ type instance struct {
 	work         instanceWork
 	reviews      reviews
 	facets       atomic.Pointer[facetTable] // nil until it uses one
-	resumes      int                        // steps that postResume has posted and that have not run; guarded by owners.mu
+	// resumes counts the steps from postResume that have not run. Guarded by owners.mu.
+	resumes int
 
 	share        atomic.Int64 // of the heap: see place.Heap
 	moves, stays atomic.Bool  // see noteLongStep

@@ -56,7 +56,7 @@ func (vm *VM) beginStep(limit time.Duration) {
 	if w.eager.Load() > 0 {
 		w.eager.Add(-1)
 		vm.Measure()
-	} else if vm.isSandbox() { // its limits may be a few milliseconds, and the round trip costs more
+	} else if vm.isSandbox() { // its limits may be milliseconds, and a round trip costs more
 		vm.Measure()
 	}
 }
