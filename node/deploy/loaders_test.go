@@ -58,8 +58,8 @@ func TestProcessRefusesALoaderThatItCannotRun(t *testing.T) {
 
 func TestDeploymentAsksTheMembersAboutLoaders(t *testing.T) {
 	for want, m := range map[string]member{
-		"node n at a cannot confine":            {Loaders: true, NoLoaders: "cannot confine"},
-		"node n at a runs the previous version": {},
+		"node n at a cannot confine":         {Loaders: true, NoLoaders: "cannot confine"},
+		"a member runs the previous version": {},
 	} {
 		m.Node, m.Addr, m.Workers = "n", "a", true
 		cluster := senderFunc(func(string) (*response, error) {

@@ -103,7 +103,11 @@ func (d *draft) checkLoader(b binding.Binding) {
 		return
 	}
 
+	// A node of the previous release drops KnowsLoaders from all answers that it passes on.
 	m := d.c.Members[i]
+	if !slices.ContainsFunc(d.c.Members, func(m Member) bool { return m.KnowsLoaders }) {
+		m.Name = "a member"
+	}
 	why := fmt.Sprintf("cannot provide %s: %s %s", b.Describe(), m.Name,
 		cmp.Or(m.NoLoaders, "runs the previous version; upgrade all members"))
 	if !d.q.AllowMissing {
