@@ -34,8 +34,9 @@ export class SqlStorage {
   get databaseSize() {
     const read = (/** @type {string} */ name) =>
       Number(/** @type {QueryResult} */ (host.sql(this.#n, `PRAGMA ${name}`, []))[1][0][0])
-    return (read("page_count") - read("freelist_count")) * read("page_size") +
-      host.keyBytes(this.#n)
+    // In workerd, even an empty database has its first page.
+    const pages = Math.max(read("page_count") - read("freelist_count"), 1)
+    return pages * read("page_size") + host.keyBytes(this.#n)
   }
 }
 

@@ -120,9 +120,9 @@ const storage = {
   },
   "databaseSize": async (o) => {
     o.sql("CREATE TABLE t (x)")
-    const before = o.size()
+    const before = o.size(), empty = await o.part().size()
     await o.part().sql("CREATE TABLE t (x); INSERT INTO t VALUES (zeroblob(500000))")
-    return [o.size() - before, await o.part().size() > 500000]
+    return [empty, o.size() - before, await o.part().size() > 500000]
   },
   "a rollback keeps the facet's writes": async (o) => {
     await outcome(() => o.ctx.storage.transaction(async () => {
