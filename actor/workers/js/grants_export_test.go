@@ -40,3 +40,6 @@ func GuestFuncs() []string { return slices.Sorted(maps.Keys(guestRules())) }
 
 // DeniedFuncs returns the names of the others.
 func DeniedFuncs() []string { return slices.Sorted(maps.Keys(listDenied())) }
+
+// SandboxFuncs returns the names of the functions that run in the child.
+func SandboxFuncs() []string { return sandboxFuncNames() }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/workers/js/engine"
 	"github.com/ringfence/ringfence/actor/workers/js/internal/grant"
+	"github.com/ringfence/ringfence/actor/workers/js/internal/intl"
 )
 
 // This file lists the host functions that loaded code may call. Any other throws.
@@ -51,6 +52,7 @@ func guestRules() map[string]rule {
 		"nameVersion":    anytime(asIs),
 		"preparesStacks": anytime(asIs),
 		"readBundle":     anytime(asIs),
+		"readLocale":     anytime((*guestCall).readLocale),
 
 		"resume":        inStep(asIs),
 		"setTimer":      inStep(asIs),
@@ -221,6 +223,15 @@ func (c *guestCall) withShortTexts() (any, error) {
 		}
 	}
 	return c.run()
+}
+
+// readLocale runs in the node, which unpacks the locales once, and at no call's expense. That takes
+// some 40 ms, so each child that did it for itself would exceed a low limits.cpuMs.
+func (c *guestCall) readLocale() (any, error) {
+	resume := c.iso.vm.Pause()
+	intl.UnpackLocales()
+	resume()
+	return c.withShortTexts()
 }
 
 func (c *guestCall) decodeMessage() (any, error) {

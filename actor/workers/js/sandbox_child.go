@@ -45,6 +45,7 @@ func serveSandbox(link io.ReadWriter) error {
 // parsers and their time are confined too.
 func sandboxFuncs(vm *engine.VM) map[string]engine.Func {
 	all := ownFuncs(func() *engine.VM { return vm })
+	delete(all, "readLocale") // see guestCall.readLocale
 	for name, f := range crypto.RandomFuncs {
 		all[name] = func(a engine.Args) (any, error) {
 			switch {

@@ -189,11 +189,15 @@ func (in *instance) failed(why error) error {
 		return why
 	}
 	blameless := in != in.iso.culprit.Load()
+	text := brokenText(cause)
+	if in.iso.version.loaded != nil && errors.Is(cause, errOverdrawn) {
+		text = explainLoadedBreak(cause) // or its host would blame code that has kept to its limit
+	}
 	if in == in.object.in {
-		in.object.host.Break(brokenText(cause), blameless)
+		in.object.host.Break(text, blameless)
 	}
 	e := &actor.Error{Code: actor.CodeAborted, Outcome: actor.MayHaveRun, Reset: true,
-		Message: brokenText(cause)}
+		Message: text}
 	if blameless {
 		return in.object.excuse(*e)
 	}

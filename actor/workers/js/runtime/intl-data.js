@@ -18,9 +18,18 @@ export function readSection(locale, section) {
   return sections.get(key)
 }
 
-/** Returns the longest beginning of a locale that has data, or "". @param {string} name */
-export function findRecorded(name) {
-  while (name && !host.readLocale(name, "defaults")) name = name.replace(/(^|-)\w+$/, "")
+/** The latest results of findRecorded: a sandbox must ask the node. @type {Map<string, string>} */
+const found = new Map()
+
+/** Returns the longest beginning of a locale that has data, or "". @param {string} locale */
+export function findRecorded(locale) {
+  let name = found.get(locale)
+  if (name === undefined) {
+    name = locale
+    while (name && !host.readLocale(name, "defaults")) name = name.replace(/(^|-)\w+$/, "")
+    if (found.size >= MOST_SECTIONS) found.clear()
+    found.set(locale, name)
+  }
   return name
 }
 

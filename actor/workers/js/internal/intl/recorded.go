@@ -36,6 +36,9 @@ var sections = sync.OnceValues(func() (map[string]string, error) {
 	return all, nil
 })
 
+// UnpackLocales does the work of the first readLocale, which still reports any error.
+func UnpackLocales() { _, _ = sections() }
+
 func decompress(b []byte) (string, error) {
 	r, err := zstd.NewReader(bytes.NewReader(b), zstd.WithDecoderConcurrency(1))
 	if err != nil {
