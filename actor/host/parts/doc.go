@@ -12,12 +12,17 @@
 // part would overwrite its own. So whoever finds the record folds first, and a new owner removes
 // the parts that have none. Readers that cannot wait use [View].
 //
+// The event of a nested activation uses a stage of its root, so that tools find it with the object.
+// Only its [Author] must wait for the fold. But a tree has one record, so its folds take turns.
+//
 // # Stored form
 //
 // The name of a part is that of its stage, 8 bytes, and the short form of its last key. Its value
 // has its writes as [shard.AppendWrite] encodes them, sorted, with short keys. The short form of a
-// key is 0 and the name in the storage, 1 and the name of a page, or 2 and the place of a message.
-// No key is in two parts, and a part with messages has nothing else.
+// key is 0 and the name in the storage, 1 and the name of a page, 2 and the place of a message,
+// or 3 and a name in the record [shard.MetaNested]. No key is in two parts, and a part with
+// messages has nothing else. The record has [shard.FoldPrefix], the name of the stage, and what the
+// author's key adds to the object's.
 //
 // Not for applications.
 package parts

@@ -22,8 +22,8 @@ const (
 
 // Stage names the parts of one event.
 type Stage struct {
-	Object actor.ID
-	Name   uint64 // differs from that of the object's earlier stages, even before a restore
+	Object actor.ID // never nested
+	Name   uint64   // differs from that of the object's earlier stages, even before a restore
 }
 
 const nameSize = shard.StageSize
@@ -57,11 +57,14 @@ func (s Stage) Store(ws []shard.Write) []shard.Write {
 }
 
 // Commit returns the writes that put the stored parts into effect.
-func (s Stage) Commit() []shard.Write {
+func (s Stage) Commit() []shard.Write { return s.CommitBy(s.Object) }
+
+// CommitBy is Commit for an event of author, which is the object or nested in it.
+func (s Stage) CommitBy(author actor.ID) []shard.Write {
 	id := s.Object
+	record := shard.FoldPrefix + string(s.encodeName()) + author.Key[len(id.Key):]
 	return []shard.Write{
-		{Key: shard.ImportKey(id.Class, id.Key), Value: append([]byte(shard.FoldPrefix),
-			s.encodeName()...)},
+		{Key: shard.ImportKey(id.Class, id.Key), Value: []byte(record)},
 		{Key: shard.MetaKey(id.Class, id.Key, shard.MetaFolding), Value: []byte{}},
 	}
 }
@@ -69,10 +72,16 @@ func (s Stage) Commit() []shard.Write {
 // Committed returns the stage that the value of an object's shard.ImportKey names, if any.
 func Committed(id actor.ID, record string) (Stage, bool) {
 	name, ok := strings.CutPrefix(record, shard.FoldPrefix)
-	if !ok || len(name) != nameSize {
+	if !ok || len(name) < nameSize {
 		return Stage{}, false
 	}
-	return Stage{id, binary.BigEndian.Uint64([]byte(name))}, true
+	return Stage{id, binary.BigEndian.Uint64([]byte(name[:nameSize]))}, true
+}
+
+// Author returns the activation whose event has written a record that Committed accepts.
+func Author(id actor.ID, record string) actor.ID {
+	id.Key += record[len(shard.FoldPrefix)+nameSize:]
+	return id
 }
 
 // Fold returns the batch that applies the part with the writes ws, and removes it.
@@ -127,6 +136,15 @@ func (s Stage) Read(r shard.Reader, from []byte) (ws []shard.Write, err error) {
 	return ws, cmp.Or(failed, err)
 }
 
+// ReadMessages is Read for a MessageKey. It returns nil unless the part has messages.
+func (s Stage) ReadMessages(r shard.Reader, from []byte) ([]shard.Write, error) {
+	ws, err := s.Read(r, from)
+	if len(ws) == 0 || !shard.IsMessage(ws[0].Key) {
+		return nil, err
+	}
+	return ws, err
+}
+
 // After returns the lowest key behind the writes of a part.
 func After(ws []shard.Write) []byte { return append(slices.Clip(ws[len(ws)-1].Key), 0) }
 
@@ -144,7 +162,9 @@ func Decode(id actor.ID, b []byte) ([]shard.Write, error) {
 	return ws, nil
 }
 
-func isMalformed(w shard.Write) bool { return w.IsRange() || len(w.Key) == 0 || w.Key[0] > inMessages }
+func isMalformed(w shard.Write) bool {
+	return w.IsRange() || len(w.Key) == 0 || w.Key[0] > inNested
+}
 
 // List returns the stages of a shard that have parts, committed or not. It reads one part of each.
 func List(r shard.Reader) (all []Stage, _ error) {

@@ -12,8 +12,8 @@ import (
 // View returns a reader that sees the storage and pages of r as they will be when all committed
 // parts are folded. r must not change. So an export needs no owner that finishes the fold.
 //
-// A scan sees the parts only if it begins within the storage or the pages of their object.
-// The reader is not safe for concurrent use.
+// A scan sees the parts only if it begins within the storage, the pages or the nested records of
+// their object. The reader is not safe for concurrent use.
 func View(r shard.Reader) (shard.Reader, error) {
 	stages := map[actor.ID]Stage{}
 	start, end := shard.ImportRange()
@@ -51,7 +51,7 @@ func CheckMessages(r shard.Reader, id actor.ID) error {
 		return nil
 	}
 
-	ws, err := s.Read(v.under, MessageKey(id, 0))
+	ws, err := s.ReadMessages(v.under, MessageKey(id, 0))
 	if ws != nil {
 		return ErrFolding
 	}
@@ -79,7 +79,7 @@ func (l *lookup) covers(s Stage, key []byte) bool {
 func (v *view) findStage(key []byte) (Stage, bool) {
 	class, object, _, _ := shard.ParseObject(key)
 	s, ok := v.stages[actor.ID{Class: string(class), Key: string(object)}]
-	return s, ok && shard.IsObjectKey(key)
+	return s, ok && (shard.IsObjectKey(key) || shard.IsNestedRecord(key))
 }
 
 // read returns the writes of one part from a key on, or nil if no part has any.

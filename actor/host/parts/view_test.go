@@ -43,7 +43,13 @@ var stage = Stage{actor.ID{Class: "C", Key: "k"}, 7}
 
 const keysInSpace = 12
 
-func key(space byte, n int) []byte { return FullKey(stage.Object, []byte{space, byte(n)}) }
+var nested = actor.ID{Class: "C", Key: shard.NestedKey("k", "f")}
+
+// spaces are the prefixes of the keys and pages of the object and of an activation nested in it.
+var spaces = [][]byte{shard.ObjectPrefix("C", "k"), shard.ObjectPrefix("C", nested.Key),
+	shard.PagePrefix("C", "k"), shard.PagePrefix("C", nested.Key)}
+
+func key(space byte, n int) []byte { return append(slices.Clip(spaces[space]), byte(n)) }
 
 // wantSame compares some keys from a random one on.
 func wantSame(t *testing.T, rnd *rand.Rand, stored, want state) {
@@ -54,8 +60,12 @@ func wantSame(t *testing.T, rnd *rand.Rand, stored, want state) {
 	}
 
 	for range 20 {
-		space, most := byte(rnd.IntN(2)), 1+rnd.IntN(keysInSpace)
+		space, most := byte(rnd.IntN(len(spaces))), 1+rnd.IntN(keysInSpace)
 		start, end := key(space, rnd.IntN(keysInSpace)), key(space, rnd.IntN(2*keysInSpace))
+		if rnd.IntN(8) == 0 {
+			_, records := shard.NestedRanges("C", "k")
+			start, end = records.Start, records.End
+		}
 		read := func(r shard.Reader) (all []string) {
 			value, ok, errGet := r.Get(start)
 			errScan := r.Scan(start, end, false, func(k, v []byte) bool {
@@ -74,7 +84,7 @@ func TestViewIsWholeAfterEachBatch(t *testing.T) {
 	for seed := range uint64(30) {
 		rnd, stored := rand.New(rand.NewPCG(seed, 0)), state{}
 		var ws []shard.Write
-		for i := range 2 * keysInSpace {
+		for i := range len(spaces) * keysInSpace {
 			k := key(byte(i/keysInSpace), i%keysInSpace)
 			if rnd.IntN(2) == 0 {
 				stored[string(k)] = "old"
@@ -90,7 +100,10 @@ func TestViewIsWholeAfterEachBatch(t *testing.T) {
 			stored.apply(stage.Store(part))
 			wantSame(t, rnd, stored, before)
 		}
-		stored.apply(stage.Commit())
+		stored.apply(stage.CommitBy(nested))
+		if v, _ := View(stored); CheckMessages(v, stage.Object) != nil {
+			t.Error("nested pages count as messages")
+		}
 		for ws, _ := stage.Read(stored, nil); ws != nil; ws, _ = stage.Read(stored, After(ws)) {
 			wantSame(t, rnd, stored, after)
 			batch, _ := stage.Fold(ws, post.Origin{})

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/parts"
+	"github.com/ringfence/ringfence/actor/host/post"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -84,6 +86,32 @@ func TestFacetsFollowTheirWrites(t *testing.T) {
 	s.update()
 	s.want(facetRows, "")
 	s.want(facetList, "")
+}
+
+func TestLargeEventOfAFacetIsWhole(t *testing.T) {
+	s := newSite(t)
+	s.deployRoom()
+	s.fillFacets()
+
+	stage, x := parts.Stage{Object: parseID("Room/a"), Name: 1}, facetOf("x")
+	all := [][]shard.Write{{s.makePut(x, "k", 9)},
+		s.makePages(x, `CREATE TABLE t (n); INSERT INTO t VALUES (9)`)[1:]}
+	steps := [][]shard.Write{stage.CommitBy(parseID(x))}
+	for _, ws := range all {
+		s.commit("Room/a", stage.Store(ws)...)
+		fold, err := stage.Fold(ws, post.Origin{})
+		s.must(err)
+		steps = append(steps, fold)
+	}
+	s.update()
+	s.wantFacets()
+
+	for _, ws := range append(steps, stage.Finish()) {
+		s.commit("Room/a", ws...)
+		s.update()
+		s.want(facetKeys, `["a","x","<y%00"]|k|2; ["a","x"]|k|9`)
+		s.want(facetRows, "z|3; x|9")
+	}
 }
 
 func TestFacetsComeAndGoWithTheirObject(t *testing.T) {

@@ -78,7 +78,7 @@ func (r *round) addUnfoldedMessages(from actor.ID) error {
 	}
 
 	for next := parts.MessageKey(from, 0); ; {
-		ws, err := stage.Read(r.state, next)
+		ws, err := stage.ReadMessages(r.state, next)
 		if ws == nil || err != nil {
 			return err
 		}
