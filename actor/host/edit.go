@@ -310,7 +310,7 @@ func (e *edit) reviseBatch(r *run, writes []shard.Write) []shard.Write {
 		messages = r.s.work.office.RemovalOfAll(r.Object)
 	}
 	var stamps []shard.Write
-	if e.Delete && e.Content == nil && r.s.needsStamps(instanceOf(r.a)) {
+	if e.Delete && e.Content == nil && r.s.needsStamps(instanceOf(r.a), false) {
 		stamps = append(stamps, shard.StampDeletion(r.Object.Class, r.Object.Key))
 	}
 	return slices.Concat(writes, messages, stamps, e.book.Receipt(e.Ticket))

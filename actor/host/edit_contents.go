@@ -30,7 +30,9 @@ func (r *run) planContents(
 		ClassVersion: versions[id.Class], Origin: s.work.office.Origin(), Now: nowMilli(),
 		Nonce: rand.Uint64, CheckReply: new(ledger.Record).Decode, IsUpgraded: s.h.opts.isUpgraded(),
 		ExpireKeys: r.keyTerms().Expire}
-	f.Import, f.Importing = unfinished[id]
+	if name, ok := unfinished[id]; ok && !shard.IsFold([]byte(name)) { // a facet may be folding
+		f.Import, f.Importing = name, true
+	}
 	if index := s.h.findDerivedIndex(id.Class); index != nil {
 		f.DerivedIndex = index.Name
 	}

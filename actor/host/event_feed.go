@@ -30,6 +30,7 @@ const (
 type feed struct {
 	r       *run
 	claim   *claim.Claim // nil for the fold of an interrupted event
+	orphan  *parts.Stage // set if that event was a nested activation's
 	unasked int          // bytes since the last look at the backup
 	isOpen  bool         // it has submitted a batch, and not finished a fold since
 }
@@ -53,6 +54,9 @@ func (f *feed) store(ws []shard.Write) error {
 	}
 
 	f.isOpen = true
+	if f.orphan != nil {
+		return r.s.foldOrphan(*f.orphan, ws)
+	}
 	return r.store(ws)
 }
 
@@ -97,7 +101,7 @@ func (f *feed) awaitBackup() {
 		if time.Since(began) >= backupPatience && !h.bucketIsDead.Swap(true) {
 			h.log.Warn("the backup does not keep up with a large event",
 				"effect", "the event continues, and the backup may get a gap",
-				"advice", "run doctor", "object", f.r.Object)
+				"advice", "run doctor", "object", f.r.root())
 		}
 
 		s.mu.Lock()

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
-	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/internal/batch"
@@ -26,6 +25,7 @@ type staging struct {
 	overflow *batch.Overflow
 	feed     feed
 	ended    bool
+	endTurn  func() // nil until the event has its tree's turn to fold
 
 	growth      *limit.Growth // nil until the event has lacked room
 	usesReserve bool          // it was admitted during a shortage, because it deletes
@@ -41,9 +41,9 @@ func (r *run) beginStaging() (*staging, []shard.Write, *actor.Error) {
 		return nil, nil, r.explainFile(err)
 	}
 
-	st := &staging{Stage: parts.Stage{Object: r.Object, Name: rand.Uint64()}, r: r,
+	st := &staging{Stage: parts.Stage{Object: r.root(), Name: rand.Uint64()}, r: r,
 		overflow: r.pending.Overflow, feed: feed{r: r, claim: &r.large.file.claim}}
-	for _, w := range st.Commit() {
+	for _, w := range st.CommitBy(r.Object) {
 		r.pending.Add(w)
 	}
 	r.keepVersion()
@@ -161,7 +161,8 @@ func (s *ownedShard) endLarge(out []tenure.Action, st *staging,
 	return s.perform(out)
 }
 
-// store stores the parts. others are the writes of the batch that will commit them.
+// store stores the parts, and waits until they may be committed. others are the writes of the batch
+// that will do that.
 func (st *staging) store(others []shard.Write) *actor.Error {
 	r, space := st.r, spacing{st.r}
 	r.waits()
@@ -179,7 +180,8 @@ func (st *staging) store(others []shard.Write) *actor.Error {
 			return r.explainFile(err)
 		}
 		if ws == nil {
-			return nil
+			st.endTurn = r.awaitFoldTurn()
+			return st.explain(r.finishFold())
 		}
 		if err := st.feed.store(st.Store(ws)); err != nil {
 			return st.explain(err)
@@ -241,6 +243,9 @@ func (st *staging) end() {
 	r.large.file.close()
 	r.mu.Unlock()
 	st.admitOthers()
+	if st.endTurn != nil {
+		st.endTurn()
+	}
 	if st.feed.isOpen {
 		r.s.tidyStage(st.Stage)
 	}
@@ -283,33 +288,4 @@ func (s *ownedShard) tidyStage(stage parts.Stage) {
 	}
 
 	go s.noteDurably(stage.Object, func() ([]shard.Write, error) { return stage.Removal(), nil }, nil)
-}
-
-// foldFirst finishes a fold that an earlier owner or activation has left. It comes before every
-// event, also of an operator.
-func (r *run) foldFirst() error {
-	s := r.s
-	stage, ok := s.findFold(r.Object)
-	if !ok {
-		return nil
-	}
-
-	// Otherwise the shard's state could still have a part whose fold is on its way.
-	r.waits()
-	err := s.submitDurably(r.Object, nil, 0, func(waiter any) ([]tenure.Action, error) {
-		return s.t.Await(nil, r.a, waiter), nil
-	})
-	if err != nil {
-		return err
-	}
-
-	began := time.Now()
-	err = (&feed{r: r}).fold(stage, func(from []byte) ([]shard.Write, error) {
-		return stage.Read(s.lease, from)
-	})
-	if err == nil {
-		s.h.log.Info("an interrupted large event was finished", "object", r.Object,
-			"took", time.Since(began))
-	}
-	return err
 }

@@ -227,7 +227,8 @@ func (hs *Holds) planObject(r *run, shift bool, done *Resumed) (ws []shard.Write
 	s, b, id := r.s, instanceOf(r.a), r.Object
 	unfinished, errImports := s.unfinished.load(s.lease)
 	al, hasAlarm, err := b.alarm(r)
-	_, half := unfinished[id]
+	name, half := unfinished[id]
+	half = half && !shard.IsFold([]byte(name)) // a facet may be folding
 	if err = cmp.Or(err, errImports); err == nil && !half {
 		ws, err = r.work().DropHold()
 	}

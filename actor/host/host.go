@@ -50,6 +50,8 @@ type Host struct {
 	bucketIsDead atomic.Bool // see backupPatience
 	claims       claims
 
+	confinedOverflow atomic.Int64 // see run.holdOverflow
+
 	limiter limiter // limits events on probation
 	trials  trials
 	cpu     *cpu.Gate

@@ -17,8 +17,8 @@ import (
 //     empty cache. Otherwise a nested one would read what its parent has removed, and an
 //     operator's deletion of a root would miss the last writes of the descendants. The root's own
 //     batches need no such wait, because the first call has passed its output gate.
-//   - While a tree has unapplied batches for nested data, its ranges are removed as ranges, because
-//     a list of their keys would be incomplete.
+//   - While a tree has unapplied batches for nested data or an unfinished fold, its ranges are
+//     removed as ranges, because a list of their keys would be incomplete.
 
 // awaitTree applies the first rule to the first event of an activation.
 func (r *run) awaitTree() error {
@@ -50,12 +50,17 @@ func (r *run) awaitTree() error {
 		return new(*b.endError())
 	}
 	s.t.ForgetCache(r.a)
+	b.quota.shared.Store(s.needNest(b).owner.quota.shared.Load())
 	return nil
 }
 
 // hasUnappliedNested reports whether the second rule applies. Call it with the lock held.
 func (b *instance) hasUnappliedNested() bool {
-	return len(b.s.nests.written) > 0 && b.s.nests.written[b.root()] != 0
+	if !b.s.nests.used.Load() {
+		return false
+	}
+	_, isFolding := b.s.findFold(b.root())
+	return isFolding || b.s.nests.written[b.root()] != 0
 }
 
 // noteApplied is called with the lock held.
@@ -77,10 +82,13 @@ func (s *ownedShard) commitNested(b *instance, out []tenure.Action, ws []shard.W
 	if !next.Covers(nil) && s.h.opts.isUpgraded() {
 		stamps, next = next.Stamp(id.Class, id.Key, root.workerVersion(), ws)
 	}
-	out, err := s.commit(out, stamps, ws, small)
+	out, err := s.commit(out, stamps, s.cancelFold(b, ws), small)
 	if err == nil && !s.t.IsLost() {
 		root.stamper = next
 		s.nests.written[id] = s.t.Submitted() + 1
+		if c := b.quota.shared.Load(); c != nil {
+			c.noteBatch(b, ws)
+		}
 	}
 	return out, err
 }

@@ -447,44 +447,6 @@ func TestNestedActivationsRefuseShardWideFeatures(t *testing.T) {
 	})
 }
 
-func TestNestedEventsKeepToOneBatch(t *testing.T) {
-	big := strings.Repeat("x", 1<<20)
-	fill := func(ctx context.Context, p *probe) (string, error) {
-		for i := range actor.MaxBatchBytes>>20 + 1 {
-			if err := p.st.Put(ctx, fmt.Sprint(i), big); errors.Is(err, actor.ErrBatchTooLarge) {
-				return "refused", nil
-			} else if err != nil {
-				return "", err
-			}
-		}
-		return "stored", nil
-	}
-	inTree(t, Options{}, func(t *testing.T, w *tree) {
-		w.auto()
-		w.run("a", fill, "refused")
-		w.run("a", deletingAll, "")
-
-		// A database's large statement fails as a whole, and the event continues.
-		writeWhole := func(pages int) treeFunc {
-			return func(ctx context.Context, p *probe) (string, error) {
-				db := hosting.Pages(p.s).(seam.SQL)
-				err := db.WriteWhole(ctx, pages<<20, 0, func() (err error) {
-					for i := 0; i < pages && err == nil; i++ {
-						page := actor.Entry{Key: fmt.Sprint(pages, "-", i),
-							Value: hosting.NewValue([]byte(big))}
-						err = db.WritePages(ctx, []actor.Entry{page})
-					}
-					return err
-				})
-				return fmt.Sprint(errors.Is(err, actor.ErrBatchTooLarge)), nil
-			}
-		}
-		w.run("a", inOrder(putting("k", ""), writeWhole(9)), "true")
-		w.run("a", writeWhole(1), "false")
-		w.wantStored("a:1-0 a:k")
-	})
-}
-
 func TestANestedFailureIsItsParentsBusiness(t *testing.T) {
 	overfill := func(ctx context.Context, p *probe) (string, error) {
 		return "", scriptOf(p).Transaction(ctx, func(private.Savepoint) (err error) {
@@ -494,7 +456,7 @@ func TestANestedFailureIsItsParentsBusiness(t *testing.T) {
 			return err
 		})
 	}
-	inTree(t, Options{}, func(t *testing.T, w *tree) {
+	inTree(t, Options{MaxEventBytes: actor.MaxBatchBytes / 16}, func(t *testing.T, w *tree) {
 		w.auto()
 		read := func() []*tail.Record {
 			a, err := w.h.Tail().Read(t.Context(), &tail.Question{Reader: "test"})

@@ -59,6 +59,8 @@ type ownedShard struct {
 	onDrop      map[*instance][]func()  // see hosting.PageBackend; nil until one is needed
 	postponed   map[*run]seam.Postponed // see instance.Postpone; nil until one is needed
 	lifetimes   map[*instance]lifetime  // see construction; nil until one is needed
+	// foldTurns has, by root, what the last event in line closes: see run.awaitFoldTurn.
+	foldTurns map[actor.ID]chan struct{}
 	// changed has capacity 1. It signals that drained has changed or the Tenure is lost.
 	changed chan struct{}
 }

@@ -22,6 +22,9 @@ type overflowFile struct {
 	file  *os.File    // nil until the first flush
 	size  int64       // of file
 	tail  []byte      // follows the file
+
+	holder *confinement // nil unless the event is confined: see run.holdOverflow
+	held   int64
 }
 
 // split returns how many of n bytes at off are in the file, and where the others are in the tail.
@@ -92,6 +95,9 @@ func (f *overflowFile) close() {
 	}
 
 	f.h.withClaims(func(q *claim.Queue) { q.Release(&f.claim, f.h.clock()) })
+	if f.holder != nil {
+		f.hold(-f.held)
+	}
 	*f = overflowFile{h: f.h}
 }
 

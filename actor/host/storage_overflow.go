@@ -72,11 +72,8 @@ func (r *run) awaitParts() {
 }
 
 // mayOverflow reports whether the event may write more than a batch. The node's own classes keep to
-// a batch, because the node reads their storage without parts.View. So do nested activations: the
-// keys of parts cannot name them, and their root may be storing parts of its own.
-func (r *run) mayOverflow() bool {
-	return !r.s.h.classOf(instanceOf(r.a)).reserved && !r.isNested()
-}
+// a batch, because the node reads their storage without parts.View.
+func (r *run) mayOverflow() bool { return !r.s.h.classOf(instanceOf(r.a)).reserved }
 
 // bound returns the weight that the event's keys and pages may reach. Call it with the run's lock
 // held.
@@ -114,6 +111,10 @@ func (l limiting) overflow(ws []shard.Write, mode writeMode) (limit.Verdict, err
 
 	if l.deletesInParts(ws, mode) {
 		return limit.Sync, nil
+	}
+	if err := r.holdOverflow(after.Keys + r.pending.Data()); err != nil {
+		l.spoilCall(err)
+		return limit.Refuse, err
 	}
 
 	r.beginOverflow()
@@ -168,7 +169,7 @@ func (l limiting) overflowMessage(record []byte) (limit.Verdict, error) {
 // beginOverflow gives the batch an overflow, if it has none. Call it with the run's lock held.
 func (r *run) beginOverflow() {
 	if r.pending.Overflow == nil {
-		r.pending.Overflow = batch.NewOverflow(r.Object, &r.becomeLarge().file)
+		r.pending.Overflow = batch.NewOverflow(r.root(), &r.becomeLarge().file)
 	}
 	r.pending.Gates = true
 }
@@ -232,7 +233,7 @@ func (r *run) explainFile(err error) *actor.Error {
 		return noSpaceError(r.Object)
 	}
 
-	r.s.h.log.Error("cannot use the temporary file of a large event", "object", r.Object,
+	r.s.h.log.Error("cannot use the temporary file of a large event", "object", r.root(),
 		"error", err)
 	e := storageError(r.Object, err)
 	e.Remote, e.Reset = true, true

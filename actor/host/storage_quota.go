@@ -22,10 +22,17 @@ type quota struct {
 	// write at the same time, and would otherwise lose one of the changes.
 	mu   sync.Mutex
 	none atomic.Bool // there is no limit, and no record from an earlier one
+
+	shared atomic.Pointer[confinement] // nil unless the activation is confined
 }
 
 // limit returns how many bytes the object may store, or 0 for no limit.
-func (b *instance) limit() int64 { return b.act.Policy().StorageLimit }
+func (b *instance) limit() int64 {
+	if c := b.quota.shared.Load(); c != nil {
+		return c.limit
+	}
+	return b.act.Policy().StorageLimit
+}
 
 // quotaKey returns the key of the record.
 func (b *instance) quotaKey() []byte {
@@ -101,6 +108,11 @@ func (b *instance) measured(r *run, ws []shard.Write, limit int64) ([]shard.Writ
 			after += name + int64(len(w.Value))
 		}
 	}
+	if c := b.quota.shared.Load(); c != nil && after > before {
+		if total := c.sumWith(b.id().Key, after); total > limit {
+			return nil, c.fullError(b, total)
+		}
+	}
 	switch {
 	case after > before && after > limit:
 		return nil, &actor.Error{Code: actor.CodeStorageFull, Outcome: actor.Ran, Remote: true,
@@ -131,6 +143,10 @@ func (b *instance) size(r *run) (size int64, known bool, _ error) {
 	}
 	if n, ok := decodeSize(raw); present && ok {
 		return n, true, nil
+	}
+	if c := b.quota.shared.Load(); c != nil {
+		size, err = c.recallSize(r, b)
+		return size, size == 0, err
 	}
 	for i, prefix := range [][]byte{b.prefix(0), b.pageKey("")} {
 		o := actor.ListOptions{End: []string{"", shard.Scratch}[i]}

@@ -15,7 +15,8 @@ func (s *ownedShard) commitFor(b *instance, byCode bool, out []tenure.Action, ws
 	if b.isNested() {
 		return s.commitNested(b, out, ws, small)
 	}
-	if byCode && b.stamper.Covers(ws) || !s.needsStamps(b) {
+	ws = s.cancelFold(b, ws)
+	if byCode && b.stamper.Covers(ws) || !s.needsStamps(b, byCode) {
 		return s.commit(out, nil, ws, small)
 	}
 
@@ -43,15 +44,15 @@ func (b *instance) workerVersion() string {
 	return ""
 }
 
-// needsStamps is false during a fold, which belongs to the version that committed the large event.
-func (s *ownedShard) needsStamps(b *instance) bool {
+// needsStamps is false for a fold, which belongs to the version that committed the large event.
+func (s *ownedShard) needsStamps(b *instance, byCode bool) bool {
 	h := s.h
 	if h.family == nil || h.classOf(b) != h.family || !h.opts.isUpgraded() {
 		return false
 	}
 
 	_, isFolding := s.findFold(b.id())
-	return !isFolding
+	return byCode || !isFolding
 }
 
 // commit is commitFor for the batch of an event.

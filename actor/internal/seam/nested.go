@@ -17,6 +17,10 @@ type Nester interface {
 	// DeleteNested aborts the activation under a name, and removes its data and its descendants'.
 	// No rollback undoes the removal. The caller does not wait for it, but its output does.
 	DeleteNested(ctx context.Context, name string) error
+	// Confine says that a nested activation runs untrusted code. Together with its descendants, it
+	// may then store only limit bytes. Call it before the first write. If the activation or an
+	// ancestor is already confined, it does nothing.
+	Confine(limit int64) error
 }
 
 // PassedKey is a key in the context of a call of a nested activation. The context of the event that
