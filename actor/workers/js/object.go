@@ -291,6 +291,9 @@ func (o *object) construct(ctx context.Context, p *program.Program) (*instance, 
 // runConstructor returns the class's idempotencyTtl.
 func (o *object) runConstructor(ctx context.Context, in *instance) (any, error) {
 	if o.facet != nil {
+		if err := in.limitFacetStorage(); err != nil {
+			return nil, err
+		}
 		return in.constructFacet(ctx)
 	}
 	if err := o.restoreSockets(ctx, in); err != nil {

@@ -11,7 +11,8 @@ import (
 
 // The host gives a large event minutes of overtime, so that a long job commits. But an endless loop
 // that writes is a large event too, and blocks its isolate. So its owner has two ways to bring the
-// CPU limit back: to lower that limit, and to replace the version.
+// CPU limit back: to lower that limit, and to replace the version. Loaded code is not trusted, and
+// keeps to its limit.
 
 // maxLargeStatements is how many large SQL statements of a step are exempt from its CPU limit.
 // Without a bound, a loop over such statements would hardly be charged.
@@ -38,7 +39,8 @@ func (iso *isolate) inOvertime() bool {
 }
 
 func (s *step) hasHostOvertime() bool {
-	return s.in.object != nil && s.in.object.host.InOvertime(s.ctx)
+	return s.in.object != nil && s.in.iso.version.loaded == nil &&
+		s.in.object.host.InOvertime(s.ctx)
 }
 
 // boundsLargeEvents reports whether the CPU limit also holds for large events.
@@ -77,7 +79,7 @@ func (in *instance) reviewVersion() (isPastGrace bool) {
 // beginLargeStatement exempts the rest of a statement from the CPU limit. Its time depends on the
 // stored data: if a clean-up ran out of time, each later one would have more to delete.
 func (s *step) beginLargeStatement() (end func()) {
-	if s.largeStatements == maxLargeStatements {
+	if s.largeStatements == maxLargeStatements || s.in.iso.version.loaded != nil {
 		return func() {}
 	}
 

@@ -85,6 +85,9 @@ type Config struct {
 	CheckUpgraded func() error
 	// Unconfined lets loaded code run where CheckSandbox fails. It is for dev and for tests.
 	Unconfined bool
+	// FacetStorage is how many bytes a facet of loaded code may store, together with its
+	// descendants. The default is 10 GB.
+	FacetStorage int64
 }
 
 // Runtime has the isolates of one process. It is safe for concurrent use.
