@@ -135,7 +135,7 @@ func TestALoadedFacetGetsNoOvertime(t *testing.T) {
 	t.Parallel()
 	p := newLoadingPad(t, js.Config{})
 	endless := "WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c) " +
-		"INSERT INTO t SELECT randomblob(1000) FROM c WHERE i < 9000 OR i % 1e15 = 0.5"
+		"INSERT INTO t SELECT randomblob(1000) FROM c WHERE i < 20000 OR i % 1e15 = 0.5"
 	p.want(storer+`return store("l", { cpuMs: 2000 }).sql("", "CREATE TABLE t (v)")`, `""`)
 	p.want(storer+fmt.Sprintf(`return store("l").sql("", %q)`, endless), "error CPU time limit")
 	p.want(storer+`return store("l").sql("", "SELECT count(*) FROM t")`, `"0"`)
