@@ -221,7 +221,8 @@ func (r *run) described() *tail.Record {
 	if e, ok := r.kind.(*messageEvent); ok {
 		chain = append(chain, e.env.From.String())
 	}
-	return &tail.Record{Class: r.Object.Class, Key: r.root().Key, Kind: kind, Method: method,
+	key, facet := shard.SplitNested(r.Object.Key)
+	return &tail.Record{Class: r.Object.Class, Key: key, Facet: facet, Kind: kind, Method: method,
 		Token: uint64(r.s.lease.Token()), Chain: chain, Caller: nameOf(r.call.Caller),
 		Trace: r.findContext().ID(), Logs: []tail.Log{}}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/actor/tracing"
+	"github.com/ringfence/ringfence/store/shard"
 )
 
 // traceHandler is the handler of an object's logger. It also adds each line to the record of the
@@ -88,8 +89,9 @@ func (t *traceHandler) recordApart(ctx context.Context, line *slog.Record) *tail
 	var lines tail.Lines
 	lines.Add(t.convertLine(ctx, line), tail.EventBytes)
 
-	id := t.b.root()
-	return &tail.Record{At: line.Time.UTC(), Class: id.Class, Key: id.Key, Kind: "task",
+	id := t.b.id()
+	key, facet := shard.SplitNested(id.Key)
+	return &tail.Record{At: line.Time.UTC(), Class: id.Class, Key: key, Facet: facet, Kind: "task",
 		Method: "WaitUntil", Outcome: tail.OK, Token: uint64(t.b.s.lease.Token()),
 		Chain: []string{}, Logs: lines.Logs(), Trace: t.findContext(ctx).ID()}
 }

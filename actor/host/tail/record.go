@@ -33,6 +33,8 @@ type Record struct {
 	Logs    []Log     `json:"logs"`
 	// Code names the actor.Code of the error: "application" for one that the method has returned.
 	Code string `json:"code,omitempty"`
+	// Facet has the names that lead from the object to the facet that has run the event.
+	Facet []string `json:"facet,omitempty"`
 	// Schedule is the name of the schedule, if Kind is "schedule". The sender of a message is its
 	// Chain.
 	Schedule string `json:"schedule,omitempty"`
@@ -149,7 +151,7 @@ func (r *Record) contains(text string) bool {
 	has := func(s string) bool { return strings.Contains(strings.ToLower(s), text) }
 	path, _ := url.PathUnescape(r.Key) // empty if the key is no path
 	names := []string{r.Class + "/" + r.Key, r.Host + "/" + r.Key, r.Host + "/" + path, r.Method,
-		r.Worker, r.Caller, r.Schedule, r.Trace, r.Gateway}
+		r.Worker, r.Caller, r.Schedule, r.Trace, r.Gateway, strings.Join(r.Facet, "/")}
 	if r.Error != nil && has(*r.Error) || slices.ContainsFunc(names, has) ||
 		slices.ContainsFunc(r.Chain, has) {
 		return true
@@ -181,6 +183,9 @@ func (r *Record) size() int {
 	}
 	for _, c := range r.Chain {
 		n += len(c)
+	}
+	for _, name := range r.Facet {
+		n += len(name)
 	}
 	for _, l := range r.Logs {
 		n += LogSize(&l)

@@ -19,6 +19,9 @@ func writeRecord(b *strings.Builder, r *tail.Record) {
 	if r.Kind != "call" {
 		fmt.Fprintf(b, " (%s)", cli.OnLine(kindOf(r)))
 	}
+	if r.Facet != nil {
+		fmt.Fprintf(b, " facet=%s", cli.OnLine(strings.Join(r.Facet, "/")))
+	}
 	if r.Status != 0 {
 		fmt.Fprintf(b, " status=%d", r.Status)
 	}
@@ -52,6 +55,7 @@ func writeRecord(b *strings.Builder, r *tail.Record) {
 // logsError reports whether a log line of r repeats its error, as that of an exception does.
 func logsError(r *tail.Record) bool {
 	text := strings.TrimSuffix(*r.Error, " ["+r.Class+"/"+r.Key+"]")
+	text = strings.TrimSuffix(text, fmt.Sprintf(" (in the facet %q)", strings.Join(r.Facet, "/")))
 	return slices.ContainsFunc(r.Logs, func(l tail.Log) bool {
 		first, _, _ := strings.Cut(l.Msg, "\n    at ")
 		return l.Level == "error" && (first == text || first == "Uncaught "+text)

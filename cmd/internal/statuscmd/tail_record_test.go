@@ -26,6 +26,17 @@ func TestTailNamesTheCause(t *testing.T) {
 	}
 }
 
+func TestTailNamesTheFacet(t *testing.T) {
+	var b strings.Builder
+	writeRecord(&b, &tail.Record{Class: "Cart", Key: "ann", Facet: []string{"a\n", "b"},
+		Kind: "call", Error: new(`Error: full (in the facet "a\n/b") [Cart/ann]`),
+		Logs: []tail.Log{{Level: "error", Msg: "Uncaught Error: full"}}})
+	const want = " facet=a\\n/b\n    error: Uncaught Error: full\n"
+	if !strings.HasSuffix(b.String(), want) {
+		t.Errorf("%q, want %q", b.String(), want)
+	}
+}
+
 // TestRecordIsShownInItsLines: what callers and classes choose cannot look like another record.
 func TestRecordIsShownInItsLines(t *testing.T) {
 	text := "no\n12:00:00.000 Map/other Get ok 1ms\tx"

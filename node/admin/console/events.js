@@ -192,6 +192,7 @@ export class Events {
       r.worker === r.class && !r.token ?
         ['Request', text(`${r.method} ${r.host ?? ''}/${r.key}`)] :
         ['Object', h('a', {href: objectLink(r.class, r.key)}, text(`${r.class}/${r.key}`))],
+      r.facet && ['Facet', text(r.facet.join('/'))],
       r.status && ['Status', String(r.status)],
       r.gateway && ['Gateway', text(r.gateway)],
       ['At', date(r.at)],
