@@ -241,6 +241,23 @@ func TestTheLowerLimitOfSubrequestsApplies(t *testing.T) {
 			worker.getEntrypoint(null, { limits: { subRequests } }).run()))`, "[3,3,2,0]")
 }
 
+func TestAMisspeltLimitIsRefused(t *testing.T) {
+	t.Parallel()
+	s := newLoaderSite(t, js.Config{})
+	for wrong, right := range map[string]string{"cpu_ms": "cpuMs", "CPUMS": "cpuMs",
+		"subrequests": "subRequests", "sub_requests": "subRequests"} {
+		limits := "{ limits: { " + wrong + ": 5 } }"
+		want := "TypeError: cannot set the limit " + wrong + ": a loader has no such limit; " +
+			"write " + right
+		s.is(`env.LOADER.load(code("", `+limits+`))`, want)
+		s.is(`env.LOADER.load(counter).getEntrypoint(null, `+limits+`)`, want)
+	}
+
+	for _, limits := range []string{"{ memory: 1, cpuMs: 9000, cpu_ms: undefined }", "null"} {
+		s.is(`return use(env.LOADER.load({ ...counter, limits: `+limits+` }))`, "1")
+	}
+}
+
 func TestALoadedLeakStopsBeforeTheHost(t *testing.T) {
 	skipIfInstrumented(t)
 	t.Parallel()

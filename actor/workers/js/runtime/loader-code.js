@@ -27,12 +27,26 @@ function readList(value, field) {
 }
 
 /**
+ * Refuses a misspelt limit, which would not hold. Other unknown keys are ignored, as in workerd.
+ * @param {any} limits
+ */
+function checkSpelling(limits) {
+  for (const key in limits) {
+    const plain = key.replaceAll("_", "").toLowerCase()
+    const right = ["cpuMs", "subRequests"].find((name) => name.toLowerCase() === plain)
+    if (right === undefined || right === key || limits[key] === undefined) continue
+    throw new TypeError(`cannot set the limit ${key}: a loader has no such limit; write ${right}`)
+  }
+}
+
+/**
  * Returns limits for Go, where 0 means none. A limit that allows nothing has no such number.
  * @param {any} limits @param {string} [owner]
  * @returns {[cpuMs: number, subRequests: number]}
  */
 export function readLimits(limits, owner = undefined) {
   readObject(limits ?? undefined, "limits", owner)
+  checkSpelling(limits)
   /** @param {string} name @param {number} nothing */
   const read = (name, nothing) => {
     if (limits?.[name] === undefined) return 0
