@@ -16,12 +16,13 @@ import (
 // A facet is an ordinary object in an activation that the host nests in its parent's. So it has its
 // own gates, transactions and reset. This file has what ctx.facets asks for.
 //
-//	facet_table.go   which facets an instance has, and how many of a tree run
-//	facet_call.go    how stubs reach them
-//	facet_socket.go  their WebSockets
-//	facet_loaded.go  classes from loaders
-//	facet_use.go     the limits and tails of a call to such a class
-//	facet_work.go    their work, which counts as the root's
+//	facet_table.go      which facets an instance has, and how many of a tree run
+//	facet_call.go       how stubs reach them
+//	facet_socket.go     their WebSockets
+//	facet_loaded.go     classes from loaders
+//	facet_use.go        the limits and tails of a call to such a class
+//	facet_allowance.go  its limits between calls
+//	facet_work.go       their work, which counts as the root's
 
 const (
 	maxFacetName  = 256 // bytes
@@ -71,7 +72,7 @@ type facetStart struct {
 	program *program.Program
 	export  string
 	props   []byte // encoded; nil if there are none
-	id      string // only runtime/facets.js reads it, so it grants nothing
+	id      string // from packId in runtime/facets.js. It grants nothing
 }
 
 // facetStub is the value of the engine.Native with which JavaScript holds a facet.

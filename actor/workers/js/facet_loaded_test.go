@@ -43,6 +43,12 @@ import { WorkerEntrypoint as Entrypoint } from "cloudflare:workers"
 export { Service }
 class Service extends Entrypoint {
   pass() {}
+  fetch() {
+    const [client, server] = Object.values(new WebSocketPair())
+    server.accept()
+    server.addEventListener("message", ({ data }) => server.send(data))
+    return new Response(null, { status: 101, webSocket: client })
+  }
   tail([{ outcome, entrypoint, event, logs, exceptions }]) {
     console.log(["tail", outcome, entrypoint, event.rpcMethod ?? event.request.url,
       event.response?.status, logs.map((line) => line.message), exceptions.length].join("|"))
@@ -159,8 +165,8 @@ func TestTailsWatchLoadedFacets(t *testing.T) {
 			{`fail()`, "ok|App|fail|||0"},
 			{`loop()`, "exceededCpu|App|loop|||0"},
 		} {
-			p.want(`await app(ctx, env, "f", { cpuMs: 300 }, { tails: [ctx.exports.Service({})] }).`+
-				c[0]+`.catch(() => {})`, "null")
+			p.want(`await app(ctx, env, "f", { cpuMs: 300 },
+				{ tails: [ctx.exports.Service({})] }).`+c[0]+`.catch(() => {})`, "null")
 			synctest.Wait()
 			if log := p.Log(); strings.Count(log, "tail|") != i+1 || !strings.Contains(log, c[1]) {
 				t.Errorf("after %s, the last of %d events is not %s", c[0], i+1, c[1])

@@ -3,6 +3,7 @@ package js
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 
 	"github.com/ringfence/ringfence/actor/codec"
@@ -18,10 +19,7 @@ type facetUse struct {
 	object *object
 	served *instance    // nil until loaded code runs
 	trace  *loadedTrace // nil without tails
-
-	// The isolate's lock guards these two.
-	usage loadedUsage
-	sent  int // subrequests
+	usage  loadedUsage
 
 	event loader.Event
 	err   error // of the handler
@@ -99,11 +97,24 @@ func (u *facetUse) sendTails(err error) {
 	in, f := u.served, u.object.facet
 	if cause := context.Cause(in.iso.life); err != nil && errors.Is(cause, engine.ErrBroken) {
 		err = cause
+	} else if cause := context.Cause(in.life); err == errDropped && cause != nil {
+		err = cause // of ctx.abort(), or of the constructor
 	}
 
 	outcome := u.trace.noteEnd(in.iso.version, u.event, err)
 	parent := f.table.parent
 	s := tailSender{ctx: context.Background(), iso: in.iso, log: in.log(), caller: parent,
 		versionKey: parent.findVersionKey(), account: &parent.calls}
-	s.send(u.trace.finish(f.class.export, outcome, u.event, true))
+	s.send(u.trace.finish(f.class.export, outcome, u.event, new(f.class.formatID())))
+}
+
+// formatID returns ctx.id of the facet as text.
+func (c *facetStart) formatID() string {
+	var id any
+	_ = json.Unmarshal([]byte(c.id), &id) // then the text is empty
+	if address, ok := id.([]any); ok {
+		return engine.Args(address).Text(3)
+	}
+	text, _ := id.(string)
+	return text
 }

@@ -33,12 +33,14 @@ type gate struct {
 // guest is what the gate knows of one instance. Only steps use it, unless a field says otherwise.
 type guest struct {
 	gate    *gate
-	sent    *int     // the subrequests of its request or event, and of their calls to ctx.exports
 	isOwn   bool     // the loaded code itself has started the instance, through ctx.exports
 	visitor string   // the address in its last request
 	origins []string // see grants_errors.go
 	// sendings has the number of targets in each open sending, or 0 once a value has named it.
 	sendings map[int]int
+
+	allowance *allowance
+	reads     map[int]bool // see expectMessage
 
 	operations map[int]heldOperation // guarded by instance.mu
 	busy       map[direction]bool    // likewise
@@ -159,11 +161,7 @@ func (g *gate) beginStep(t *queuedStep) error {
 	if t.wait != nil {
 		t.wait.awaited = &awaited{in, handler}
 	}
-	if u := t.findFacetUse(); u != nil && in.findLoadedCall() == nil {
-		in.guest.sent = &u.sent
-	} else if in.object != nil && resultOf(handler) != noResult {
-		in.guest.sent = g.findEventCounter(in.object)
-	}
+	in.guest.renewAllowance(t, handler)
 
 	c.args = g.sealAll(c.args)
 	return g.countSometimes(0)
@@ -185,24 +183,21 @@ func (g *gate) endStep(t *queuedStep) {
 }
 
 func (g *gate) admit(in *instance) {
-	in.guest = &guest{gate: g, sent: new(int)}
-	if u := in.findServiceUse(); u != nil && u.caller.iso == g.iso {
-		in.guest.sent, in.guest.isOwn = u.caller.guest.sent, true
+	in.guest = &guest{gate: g}
+	switch u, o := in.findServiceUse(), in.object; {
+	case u != nil && u.caller.iso == g.iso:
+		in.guest.allowance, in.guest.isOwn = u.caller.guest.allowance, true
+	case o != nil && o.facet != nil && o.facet.table.parent.iso == g.iso:
+		in.guest.allowance = o.facet.table.parent.guest.allowance
+	default:
+		in.guest.allowance = &allowance{owner: in, usage: new(loadedUsage)}
 	}
+
 	context.AfterFunc(in.life, func() {
 		in.mu.Lock()
 		defer in.mu.Unlock()
 		in.guest.abandonOperationsLocked()
 	})
-}
-
-// findEventCounter returns the counter of subrequests for a new event. The code's own facets share
-// that of their parent, or each call to one would renew the limit.
-func (g *gate) findEventCounter(o *object) *int {
-	if f := o.facet; f != nil && f.table.parent.iso == g.iso {
-		return f.table.parent.guest.sent
-	}
-	return new(int)
 }
 
 // sealAll returns the arguments of a callback, or the result of a function, with sealed addresses.

@@ -40,8 +40,9 @@ var (
 func (c *guestCall) beginOperation() error {
 	in, guest, number := c.step.in, c.guest, c.args.Int(0)
 	if c.rule.isSubRequest && c.iso.version.loaded != nil {
-		*guest.sent++
-		if limit := c.step.findLimits().SubRequests; limit != 0 && *guest.sent > limit {
+		usage := c.step.findUsage()
+		usage.sent++
+		if limit := c.step.findLimits().SubRequests; limit != 0 && usage.sent > limit {
 			return errSubRequests
 		}
 	}

@@ -121,5 +121,9 @@ func (c *guestCall) sendInTurn() (any, error) {
 // readInTurn allows one read at a time. A second read of a WebSocket would block the isolate.
 func (c *guestCall) readInTurn() (any, error) {
 	c.socket = direction{inlet: c.args.Int(1), exists: true}
-	return c.run()
+	result, err := c.run()
+	if err == nil {
+		c.guest.expectMessage(c.args.Int(0), c.step.findClientSocket(c.socket.inlet))
+	}
+	return result, err
 }

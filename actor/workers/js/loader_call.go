@@ -121,23 +121,32 @@ func (u *serviceUse) blameLoaded(err error) error {
 	return nil
 }
 
-// loadedUsage is what one call or event of loaded code has used. The isolate's lock guards it.
+// loadedUsage is what one call of loaded code has used. The isolate's lock guards it.
 type loadedUsage struct {
 	cpu    time.Duration
+	sent   int // subrequests
 	logged int // see loader.Throttle
+
+	isReported bool // by evictSpent
 }
 
+// findUsage returns what a step of loaded code counts against.
 func (s *step) findUsage() *loadedUsage {
+	return cmp.Or(s.findCallUsage(), s.in.guest.allowance.usage)
+}
+
+// findCallUsage returns nil unless the step works for a call. s may be nil.
+func (s *step) findCallUsage() *loadedUsage {
+	if s == nil {
+		return nil
+	}
 	if c := s.in.findLoadedCall(); c != nil {
 		return &c.usage
 	}
 	if u := s.findFacetUse(); u != nil {
 		return &u.usage
 	}
-	if s.sc.event.usage == nil {
-		s.sc.event.usage = new(loadedUsage)
-	}
-	return s.sc.event.usage
+	return nil
 }
 
 // findLoadedCall returns the call that a request of loaded code works for, or nil. What such code
@@ -170,7 +179,7 @@ func (s *step) findCPULimit() time.Duration {
 	if v.loaded == nil {
 		return limit
 	}
-	if total := s.findLimits().CPU; total > 0 {
+	if total := s.findCPUCeiling(); total > 0 {
 		return max(min(limit, total-s.findUsage().cpu), 1)
 	}
 	return limit
@@ -185,9 +194,12 @@ func (s *step) chargeLoaded(spent time.Duration, err error) error {
 		t.addCPU(spent)
 	}
 
-	limit := s.findLimits().CPU
-	if limit > 0 && usage.cpu > limit && !errors.Is(err, engine.ErrBroken) {
+	switch limit := s.findLimits().CPU; {
+	case limit == 0 || usage.cpu <= limit || errors.Is(err, engine.ErrBroken):
+	case usage.cpu > s.findCPUCeiling():
 		return engine.ErrTime
+	default:
+		s.evictSpent()
 	}
 	return err
 }

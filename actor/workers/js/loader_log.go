@@ -35,8 +35,8 @@ func (iso *isolate) admitLine(s *step, text string) (string, bool) {
 		return text, true
 	}
 	var logged *int
-	if s != nil && (s.in.object == nil || s.findFacetUse() != nil) { // a task may last for days
-		logged = &s.findUsage().logged
+	if usage := s.findCallUsage(); usage != nil { // other work may last for days
+		logged = &usage.logged
 	}
 
 	w.lines.mu.Lock()

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/workers/js/engine"
 	"github.com/ringfence/ringfence/actor/workers/js/internal/budget"
 	"github.com/ringfence/ringfence/actor/workers/js/internal/loader"
@@ -108,7 +109,7 @@ func (u *serviceUse) sendTails(req *Request, e ServiceEvent, status int, err err
 	context.AfterFunc(in.life, func() {
 		s := tailSender{ctx: in.request.ctx, iso: in.iso, log: in.log(), caller: in, depth: u.depth,
 			versionKey: u.versionKey, account: u.account}
-		s.send(c.trace.finish(u.Export, outcome, event, false))
+		s.send(c.trace.finish(u.Export, outcome, event, nil))
 	})
 }
 
@@ -128,19 +129,27 @@ func (t *loadedTrace) noteEnd(v *version, event loader.Event, err error) string 
 	case errors.Is(err, context.Canceled):
 		return "canceled"
 	default:
-		t.addUncaught(v, "Error: "+err.Error(), "")
+		t.addUncaught(v, describeFailure(err), "")
 	}
 	return "exception"
 }
 
-// finish returns the argument of the tails in JSON.
-func (t *loadedTrace) finish(export, outcome string, event loader.Event, isObject bool) string {
+// describeFailure returns the text of the exception that stands for an error.
+func describeFailure(err error) string {
+	if e, ok := errors.AsType[*actor.Error](err); ok && e.App != "" {
+		return e.App + ": " + e.Message
+	}
+	return "Error: " + err.Error()
+}
+
+// finish returns the argument of the tails in JSON. id is nil unless it is that of a facet.
+func (t *loadedTrace) finish(export, outcome string, event loader.Event, id *string) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if export != "default" {
 		t.Entrypoint = export
 	}
-	t.Outcome, t.Event, t.IsObject = outcome, event, isObject
+	t.Outcome, t.Event, t.ObjectID = outcome, event, id
 	t.Began = t.began.UnixMilli()
 	t.WallTime = time.Since(t.began).Milliseconds()
 	t.CPUTime = t.cpu.Milliseconds()

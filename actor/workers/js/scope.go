@@ -22,8 +22,6 @@ type scope struct {
 	outward []func(error)
 	cleared bool // the batch has an awaited deleteAll. Only event has it
 	split   bool // it has submitted a batch, or waited. Only event has it
-
-	usage *loadedUsage // nil unless the code is loaded. Only event has it
 }
 
 func (in *instance) newScope(parent *scope) *scope {

@@ -116,7 +116,9 @@ func (f *serviceFetch) receive(resp *Response) answer {
 	a := answer{status: resp.Status, statusText: resp.statusText, lines: headerLines(resp.Header),
 		encoded: resp.Encoded}
 	if resp.Socket != nil && f.link == nil {
-		l.openSocket(newEndConn(l, resp.Socket), nil)
+		conn := newEndConn(l, resp.Socket)
+		conn.service = f.target
+		l.openSocket(conn, nil)
 		return a
 	}
 	if resp.Socket != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/ringfence/ringfence/actor/workers/js/internal/budget"
+	"github.com/ringfence/ringfence/actor/workers/program"
 	"github.com/ringfence/ringfence/transport/subscription"
 	"github.com/ringfence/ringfence/transport/web/handshake"
 )
@@ -20,6 +21,7 @@ import (
 // a lost write.
 type endConn struct {
 	end     handshake.End
+	service *program.Program // of the far end; nil for an object
 	closing sync.Once
 	news    chan struct{} // has capacity 1
 

@@ -17,7 +17,8 @@ type Trace struct {
 	Logs       []Log       `json:"logs"`
 	Exceptions []Exception `json:"exceptions"`
 	Truncated  bool        `json:"truncated"`
-	IsObject   bool        `json:"-"` // the call was one of a facet
+	// ObjectID is nil unless the call was one of a facet.
+	ObjectID *string `json:"durableObjectId,omitempty"`
 
 	size int
 }
@@ -105,7 +106,7 @@ func (t Trace) Encode() string {
 	t.Logs = append([]Log{}, t.Logs...)
 	t.Exceptions = append([]Exception{}, t.Exceptions...)
 	model := "stateless"
-	if t.IsObject {
+	if t.ObjectID != nil {
 		model = "durableObject"
 	}
 	text, _ := json.Marshal([]any{struct {

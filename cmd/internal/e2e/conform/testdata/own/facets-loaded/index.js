@@ -31,7 +31,12 @@ export class App extends DurableObject {
     return this.ctx.facets.get("b", () => ({ class: this.ctx.exports.App }))[method]()
   }
   drop() { this.ctx.facets.delete("b") }
+  say(text = "below") { console.log(text) }
+  sayBelow() { return this.below("say") }
+  sayLater() { this.ctx.waitUntil(scheduler.wait(50).then(() => console.log("late"))) }
+  fail() { throw new RangeError("no") }
   async fetch(request) {
+    if (request.url.endsWith("/fail")) this.fail()
     if (request.headers.has("Upgrade")) {
       const [client, server] = Object.values(new WebSocketPair())
       server.accept()
@@ -48,6 +53,10 @@ const code = (step = 1, more = {}) => ({ compatibilityDate: "2026-06-01", mainMo
 
 export class Host extends WorkerEntrypoint {
   hello() { return "hello" }
+
+  tail(events) {
+    return this.ctx.exports.Root.getByName(this.ctx.props.root).note(JSON.stringify(events))
+  }
 }
 
 // Each case runs in a root of its own, which is its first argument.
@@ -107,7 +116,61 @@ const cases = {
   },
 }
 
+/** Returns the fields for code that begins with a statement, or has one in its constructor. */
+const changed = (top, constructor = "") => ({ modules: { "main.js": top + source.replace("STEP", 1)
+  .replace("  add() {\n", `constructor(ctx, env) { super(ctx, env); ${constructor} }\n$&`) } })
+
+/** Code that does not start sends no event, so the first one is that of other code. */
+const watchStart = (top) => async (o) => {
+  const worker = o.env.LOADER.load(o.watched(changed(top)))
+  await outcome(() => worker.getEntrypoint().fetch("http://f/"))
+  await outcome(() => o.app(o.watched(changed(top)), "broken").add())
+  return o.watch((app) => app.say("next"))
+}
+
+Object.assign(cases, {
+  "the tail of a call": (o) => o.watch((app) => app.say("a")),
+  "the tail of two calls": (o) => o.watch(async (app) => [await app.say("a"), await app.add()], 2),
+  "the tail of a method that throws": (o) => o.watch((app) => app.fail()),
+  "the tail of a request": (o) => o.watch(async (app) => (await app.fetch("http://f/a")).text()),
+  "the tail of a request that throws": (o) => o.watch((app) => app.fetch("http://f/fail")),
+  "the tail of an abort": (o) => o.watch((app) => app.reset()),
+  "the tail of a constructor": (o) =>
+    o.watch((app) => app.add(), 1, changed(`console.log("top");`, `console.log("made")`)),
+  // workerd leaves the name of the method empty, and Ringfence does not.
+  "the tail of a constructor that throws": async (o) =>
+    (await o.watch((app) => app.add(), 1, changed("", `throw new RangeError("no")`)))[0].slice(1),
+  "the tail of a syntax error": watchStart("("),
+  "the tail of an exception at startup": watchStart(`console.log("top"); throw new Error("no");`),
+  "the tail of an ID that is text": (o) => o.watch(() => o.ctx.facets.get("b", () =>
+    ({ id: "text", class: o.env.LOADER.load(o.watched()).getDurableObjectClass("App") })).add()),
+  "the tail of its own facet": (o) => o.watch((app) => app.sayBelow(), "sayBelow"),
+  "the tail of waitUntil": (o) => o.watch((app) => app.sayLater()),
+})
+
 export class Root extends DurableObject {
+  #events = []
+
+  note(text) { this.#events.push(...JSON.parse(text)) }
+
+  watched(more) {
+    const tail = this.ctx.exports.Host({ props: { root: this.ctx.id.name } })
+    return code(1, { ...more, tails: [tail] })
+  }
+
+  /** Returns the events that a tail gets of some calls, up to a number of them or a method's. */
+  async watch(call, until = 1, more = {}) {
+    await outcome(() => call(this.app(this.watched(more))))
+    const isLast = ({ event }, i) => i + 1 === until || event.rpcMethod === until
+    for (let i = 0; i < 1000 && !this.#events.some(isLast); i++) await scheduler.wait(20)
+
+    return this.#events.map(({ event, logs, exceptions, durableObjectId: id, ...rest }) => [
+      event.rpcMethod ?? event.request.url, event.response?.status, rest.outcome, rest.entrypoint,
+      rest.executionModel, id === `${this.ctx.id}` ? "the root's" : id,
+      logs.map((line) => line.message), exceptions.map(({ name, message }) => [name, message]),
+    ]).sort()
+  }
+
   app(given = code(), name = "a", options = undefined) {
     return this.ctx.facets.get(name,
       () => ({ class: this.env.LOADER.load(given).getDurableObjectClass("App", options) }))
