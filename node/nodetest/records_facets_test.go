@@ -47,7 +47,8 @@ func facetPages(id actor.ID, n int, path ...string) []shard.Write {
 		Value: []byte("head")}}
 	for i := range n {
 		page := shard.AppendPageKey(nil, id.Class, key, fmt.Sprintf("%05d", i))
-		ws = append(ws, shard.Write{Key: page, Value: bytes.Repeat([]byte{byte(i)}, pagefile.PageSize)})
+		ws = append(ws,
+			shard.Write{Key: page, Value: bytes.Repeat([]byte{byte(i)}, pagefile.PageSize)})
 	}
 	return ws
 }
@@ -59,7 +60,8 @@ func facetTree(id actor.ID) []shard.Write {
 		facetItem(id, "k", ""), facetItem(id, "k", "a"), facetItem(id, "\xffid", "a"),
 		facetItem(id, "k", "a", "b\x00%"),
 		facetItem(id, strings.Repeat("k", limit.MaxKey), long, long, long)},
-		facetPages(id, 20, "a"), facetPages(id, 1, "only pages"), facetPages(id, 1, long, long, long))
+		facetPages(id, 20, "a"), facetPages(id, 1, "only pages"),
+		facetPages(id, 1, long, long, long))
 }
 
 // readTree returns the stored keys and pages of an object and its facets, without its name.
@@ -123,7 +125,8 @@ func TestToolsCopyAndRemoveFacets(t *testing.T) {
 		mustRewind(t, c, roomID.Class, roomID.Key, point, "copy")
 		wantTree(t, "rewind --as", c, actor.ID{Class: roomID.Class, Key: "copy"}, want)
 
-		importText(t, c, `{"object":"Room/r","facets":[{"path":["new"],"pages":[{"name":"AA=="}]}]}`,
+		importText(t, c,
+			`{"object":"Room/r","facets":[{"path":["new"],"pages":[{"name":"AA=="}]}]}`,
 			ops.Replace, false)
 		replaced := readTree(c, roomID)
 		if len(replaced) != 1 {
@@ -195,8 +198,8 @@ func TestFacetsAreListedAndReadApart(t *testing.T) {
 				break
 			}
 		}
-		want := strings.ReplaceAll("[]:1 [a]:2 [a b%00%2]:1 [only p]:0 [L]:0 [L L]:0 [L L L]:1", "L",
-			strings.Repeat("\U0001F600", 6))
+		want := strings.ReplaceAll("[]:1 [a]:2 [a b%00%2]:1 [only p]:0 [L]:0 [L L]:0 [L L L]:1",
+			"L", strings.Repeat("\U0001F600", 6))
 		if got := strings.Join(listed, " "); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
@@ -223,7 +226,8 @@ func listKeys(t *testing.T, c *nodetest.Cluster, id actor.ID, path []string) str
 	var keys []string
 	for from := new(value.Text); from != nil; {
 		page, err := operator(c).Storage(t.Context(),
-			ops.StorageRequest{Object: id.String(), Facet: ops.NewFacetPath(path), From: *from, Limit: 1})
+			ops.StorageRequest{Object: id.String(), Facet: ops.NewFacetPath(path),
+				From: *from, Limit: 1})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -239,7 +243,8 @@ func TestGoClassKeepsKeysThatLookLikeAFacets(t *testing.T) {
 	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		id := actor.ID{Class: "Memo", Key: "m"}
-		c, _ := startWithFacets(t, id, []shard.Write{facetItem(id, "\xff/a"), facetItem(id, "k", "a")})
+		c, _ := startWithFacets(t, id,
+			[]shard.Write{facetItem(id, "\xff/a"), facetItem(id, "k", "a")})
 		if got := listKeys(t, c, id, nil); got != "\xff/a \xff/a\x00k" {
 			t.Errorf("its keys are %q", got)
 		}

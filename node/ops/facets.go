@@ -102,8 +102,8 @@ func (e *Exported) addFacetPages(c *host.Content) error {
 			}
 			if name < from || len(prefix) > maxNesting ||
 				c.NestedFrom != "" && !strings.HasPrefix(c.NestedFrom, shard.NestedPrefix) {
-				return transport.Refuse(transport.CodeOther, "page %x of the facet %.200q is out of "+
-					"order, or its path is too long: this is not a valid export", p.Name, f.Path)
+				return transport.Refuse(transport.CodeOther, "page %x of the facet %.200q is out "+
+					"of order, or its path is too long: this is not a valid export", p.Name, f.Path)
 			}
 			c.NestedPages = append(c.NestedPages,
 				actor.Entry{Key: name, Value: hosting.NewValue(p.Value)})

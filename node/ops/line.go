@@ -126,7 +126,8 @@ func pagesOf(pages []Page, c *host.Content) error {
 func checkExportedPage(p Page) error {
 	if len(p.Name) == 0 || len(p.Name) > 8 || len(p.Value) > pagefile.PageSize {
 		return transport.Refuse(transport.CodeOther,
-			"page %.20x of a database has %d bytes: this is not a valid export", p.Name, len(p.Value))
+			"page %.20x of a database has %d bytes: this is not a valid export", p.Name,
+			len(p.Value))
 	}
 	return nil
 }

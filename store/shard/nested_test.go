@@ -76,7 +76,8 @@ func TestNestedRanges(t *testing.T) {
 	storage, records := NestedRanges("C", a)
 	for key, want := range map[string][2]bool{"k": {}, "k2": {}, NestedKey("k", "ab"): {},
 		NestedKey("k", "a\x00"): {}, a: {true, false}, NestedKey(a, ""): {true, true}} {
-		value, page := append(ObjectPrefix("C", key), "\xffid"...), AppendPageKey(nil, "C", key, "h")
+		value := append(ObjectPrefix("C", key), "\xffid"...)
+		page := AppendPageKey(nil, "C", key, "h")
 		if [2]bool{contains(treeStorage, value), contains(storage, value)} != want ||
 			[2]bool{contains(treeRecords, page), contains(records, page)} != want {
 			t.Errorf("%q is in the wrong ranges", key)

@@ -81,7 +81,8 @@ func (k *facetSocket) finishDial(l *inlet, raw []byte, err error) {
 	}
 
 	pair, _ := result.([]any)
-	if err == nil && pair[0] == true && readAnswer(pair[1]).status == http.StatusSwitchingProtocols {
+	if err == nil && pair[0] == true &&
+		readAnswer(pair[1]).status == http.StatusSwitchingProtocols {
 		l.openSocket(newEndConn(l, k), nil)
 	} else {
 		l.close()
@@ -95,7 +96,8 @@ func (k *facetSocket) tell(what string, fields ...any) error {
 	if k.fetch.to == nil {
 		return errNeverLeft
 	}
-	arg, err := encodeArgument(string(callSocket), append([]any{what, float64(k.number)}, fields...))
+	arg, err := encodeArgument(string(callSocket),
+		append([]any{what, float64(k.number)}, fields...))
 	if err == nil {
 		_, err = k.fetch.send(context.Background(), socketMethod, arg)
 	}

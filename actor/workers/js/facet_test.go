@@ -36,7 +36,8 @@ func TestFacetsKeepTheirDataWhenTheRootMoves(t *testing.T) {
 		p.Move()
 		p.want(inFacet(`return storage.sql.exec("SELECT x FROM t").one().x`), "7")
 		p.want(inFacet(inFacet(`return this.add(1)`)), "6")
-		p.want(`return [[...storage.kv.list()], [...await storage.list({ reverse: true })]]`, "[[],[]]")
+		p.want(`return [[...storage.kv.list()], [...await storage.list({ reverse: true })]]`,
+			"[[],[]]")
 	})
 }
 
@@ -109,7 +110,8 @@ func TestAnImmediateUpdateReportsTheLostWorkOfAFacetOnce(t *testing.T) {
 
 func TestTheTimerOfAFacetKeepsItsRoot(t *testing.T) {
 	withPad(t, func(p pad) {
-		p.want(`this.note(1); `+inFacet(`setTimeout(() => storage.put("done", 1), 600_000)`), "null")
+		p.want(`this.note(1); `+inFacet(`setTimeout(() => storage.put("done", 1), 600_000)`),
+			"null")
 		time.Sleep(10*time.Minute + time.Second)
 		p.want(`return this.notes`, "[1]")
 		p.want(inFacet(isDone), "1")
@@ -238,7 +240,8 @@ func TestAFacetThatBreaksItsIsolateIsKeptApart(t *testing.T) {
 		p.want(fmt.Sprintf(`this.note(1)
 			const stub = %s, text = (error) => /memory limit/.test(error.message)
 			await stub.add(1)
-			return [await stub.run(%q).catch(text), await stub.add(1).catch(text), await %[1]s.add(1)]`,
+			return [await stub.run(%q).catch(text), await stub.add(1).catch(text),
+				await %[1]s.add(1)]`,
 			facetF, leak), "[true,true,2]")
 		p.want(`return this.notes`, "[1]")
 	})
@@ -254,7 +257,8 @@ func TestFacetsWaitForTheUpgradeOfTheCluster(t *testing.T) {
 			}
 			return errors.New("a member is old")
 		}
-		p := pad{jstest.NewWith(t, js.Config{CheckUpgraded: check}, jstest.NewProgram(scratchpad)), t}
+		p := pad{jstest.NewWith(t, js.Config{CheckUpgraded: check},
+			jstest.NewProgram(scratchpad)), t}
 		p.want(inFacet(`return 1`), "error cannot use ctx.facets yet: a member is old")
 		p.want(`ctx.facets.delete("f")`, "error cannot use ctx.facets yet")
 		isUpgraded.Store(true)
@@ -291,7 +295,8 @@ func TestTheEndOfAFacetClosesItsSocket(t *testing.T) {
 		p.want(inFacet(`this.constructor.prototype.fetch = function () {
 			const [client, server] = Object.values(new WebSocketPair())
 			server.accept()
-			server.onmessage = async ({ data }) => server.send(String(await this.add(data.byteLength)))
+			server.onmessage = async ({ data }) =>
+				server.send(String(await this.add(data.byteLength)))
 			server.binaryType = "arraybuffer"
 			server.onclose = ({ code }) => this.note(code)
 			return new Response(null, { status: 101, webSocket: client })

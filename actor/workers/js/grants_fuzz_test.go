@@ -19,10 +19,12 @@ import (
 // socket. choices decide, and names are the functions.
 const stormCode = `
 let at = 0
-const below = (n) => (choices[at++ % choices.length] * 256 + choices[at++ % choices.length] + at) % n
+const below = (n) =>
+  (choices[at++ % choices.length] * 256 + choices[at++ % choices.length] + at) % n
 const pick = (list) => list[below(list.length)]
 const seen = [null, undefined, true, 0, 1, -1, 0.5, NaN, 1e18, -1e18, "", "m", "n", "x", "a\nb",
-  "\tltest\n\nVault", "Room", "ringfence_push", new Uint8Array(3), new Uint8Array([0xdd, 9, 9, 9, 9]),
+  "\tltest\n\nVault", "Room", "ringfence_push", new Uint8Array(3),
+  new Uint8Array([0xdd, 9, 9, 9, 9]),
   [], [[]], [-3], payload([0, service("\tltest\n\nVault"), "open"]), payload([0], [[1, "s", 1]])]
 const calls = [], numbers = [1]
 const note = (v) => {
@@ -40,7 +42,8 @@ const invent = () => {
   const [name, args] = pick(calls)
   const fresh = typeof args[0] === "number" && below(2) ? args.with(0, next()) : args
   if (below(3)) attempt(name, below(2) ? change(fresh) : fresh)
-  else attempt(pick(names), below(2) ? fresh : Array.from({ length: below(9) }, () => change(below(9))))
+  else attempt(pick(names),
+    below(2) ? fresh : Array.from({ length: below(9) }, () => change(below(9))))
 }
 let left = 400
 for (const name of names) {
@@ -59,8 +62,10 @@ const stream = (n) => new ReadableStream({ async pull(c) {
   await scheduler.wait(1)
   n-- ? c.enqueue(new Uint8Array(40000)) : c.close()
 } })
-const run = (body) => ({ run: encodeURIComponent(body), upgrade: body.includes("101") ? "websocket" : "" })
-const echo = "const p = new WebSocketPair(); p[1].accept(); p[1].onmessage = (e) => p[1].send(e.data);" +
+const run = (body) =>
+  ({ run: encodeURIComponent(body), upgrade: body.includes("101") ? "websocket" : "" })
+const echo = "const p = new WebSocketPair(); p[1].accept(); " +
+  "p[1].onmessage = (e) => p[1].send(e.data);" +
   "return new Response(null, { status: 101, webSocket: p[0] })"
 const talk = async (response) => {
   const ws = (await response).webSocket
@@ -70,7 +75,8 @@ const talk = async (response) => {
   ws.close(1000)
 }
 const own = (body, init) => ctx.exports.default.fetch("http://g/?" + encodeURIComponent(body), init)
-const facet = () => ctx.facets.get("f", () => ({ id: "f", class: ctx.exports.Cell({ props: { a: 1 } }) }))
+const facet = () => ctx.facets.get("f",
+  () => ({ id: "f", class: ctx.exports.Cell({ props: { a: 1 } }) }))
 const tasks = [
   () => tool.use({ f: (stub) => stub.note(1) }, "f", room),
   () => tool.same([tool, () => {}, new Request("http://t/", { method: "PUT", body: stream(2) })]),
@@ -94,10 +100,12 @@ const tasks = [
     "(SELECT ? UNION ALL SELECT i + 1 FROM n) SELECT i FROM n LIMIT 3000", 1).toArray().length),
   () => facet().run("return tool.same(callback)", { tool, callback }),
   () => talk(facet().fetch("http://g/?" + encodeURIComponent(echo), { headers: run(echo) })),
-  async () => (await facet().run("ctx.storage.put('a', 1)"), ctx.facets[pick(["abort", "delete"])]("f")),
+  async () => (await facet().run("ctx.storage.put('a', 1)"),
+    ctx.facets[pick(["abort", "delete"])]("f")),
   async () => (await ctx.storage.deleteAll(), ctx.storage.sync()),
 ]
-await Promise.allSettled([0, 1, 2].map(async () => Promise.race([pick(tasks)(), scheduler.wait(5000)])))
+await Promise.allSettled([0, 1, 2].map(
+  async () => Promise.race([pick(tasks)(), scheduler.wait(5000)])))
 return pick([() => [tool, () => {}], () => stream(2), () => { throw new Error("no") }])()`
 
 // runStorm checks that stormCode gets nothing that was not granted, and harms only itself. A panic
@@ -119,7 +127,8 @@ func runStorm(t *testing.T, rounds [][]byte) {
 			if choices[1]%3 == 0 {
 				call = inCell("a", body)
 			}
-			s.is(`const use = async (v) => v instanceof ReadableStream ? new Response(v).text() : v[1]()
+			s.is(`const use = async (v) =>
+				v instanceof ReadableStream ? new Response(v).text() : v[1]()
 				await Promise.race([`+call+`.then(use).catch(() => {}), scheduler.wait(60000)])
 				return 1`, "1")
 		}

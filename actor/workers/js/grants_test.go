@@ -80,14 +80,17 @@ class Vault extends WorkerEntrypoint {
   fetch() { return new Response(this.open()) }
 }
 export class Relay extends DurableObject {
-  run(body) { return this.env.GUEST.run(body, { late: this.env.LATE, tool: this.ctx.exports.Tool }) }
+  run(body) {
+    return this.env.GUEST.run(body, { late: this.env.LATE, tool: this.ctx.exports.Tool })
+  }
 }
 export { Tool, Vault }`
 
 // guestSite is a Worker with a binding GUEST to code that has the grants of a loaded Worker.
 type guestSite struct{ site }
 
-func newGuestSite(t *testing.T, cfg js.Config, c js.Confinement, goClasses ...actor.Class) guestSite {
+func newGuestSite(t *testing.T, cfg js.Config, c js.Confinement,
+	goClasses ...actor.Class) guestSite {
 	owner, guest := jstest.NewProgram(ownerCode, goClasses...), jstest.NewProgram(guestCode)
 	guest.Worker, guest.Bindings = "guest", nil
 	owner.Bindings["Cell"] = "Cell"
@@ -172,7 +175,8 @@ func TestLoadedCodeCannotCallDeniedFunctions(t *testing.T) {
 				`"`+want+`"`)
 		}
 		s.gives(`await caches.default.match("http://a.test/")`, "Error: The Cache API is not...")
-		s.gives(`return [host.listClasses(), crypto.randomUUID().length, btoa("a")]`, `[[],36,"YQ=="]`)
+		s.gives(`return [host.listClasses(), crypto.randomUUID().length, btoa("a")]`,
+			`[[],36,"YQ=="]`)
 	})
 }
 
@@ -182,11 +186,12 @@ func TestLoadedCodeUsesWhatItWasGiven(t *testing.T) {
 		s.gives(`return (await tool.fetch("http://t/a", { method: "PUT", body: "b" })).text()`,
 			`"tool PUT http://t/a b"`)
 		s.gives(`return [await room.note(1), room.name, String(room.id).length]`, `[[1],"a",64]`)
-		s.gives(`return (await room.fetch("http://r/", { method: "PUT", body: new Blob(["b"]).stream(),
+		s.gives(`return (await room.fetch("http://r/", { method: "PUT",
+			body: new Blob(["b"]).stream(),
 			headers: { run: "return new Response(request.body)" } })).text()`, `"b"`)
 		s.gives(`return (await callback(new Map([[1, 2n]]))).get(1) === 2n`, "true")
-		s.gives(`return tool.use(callback, "call", 1).catch(() => tool.use({ f: (n) => n + 1 }, "f", 1))`,
-			"2")
+		s.gives(`return tool.use(callback, "call", 1)
+			.catch(() => tool.use({ f: (n) => n + 1 }, "f", 1))`, "2")
 		s.gives(`return tool.read(new Response("a".repeat(1e6)).body)`, "1000000")
 
 		// Results and callbacks grant too, and what was granted can be passed on.
@@ -195,14 +200,16 @@ func TestLoadedCodeUsesWhatItWasGiven(t *testing.T) {
 		s.gives(`return tool.use({ f: (stub) => stub.note(3) }, "f", room)`, "[1,3]")
 		s.gives(`return (await tool.same(room)).id.equals(room.id)`, "true")
 		s.is(`const [tool, room] = await `+inGuest(`return [tool, room]`)+`
-			return [await tool.hasToken(), room.id.equals(env.Room.idFromName("a"))]`, "[true,true]")
+			return [await tool.hasToken(), room.id.equals(env.Room.idFromName("a"))]`,
+			"[true,true]")
 
 		s.gives(`return ctx.exports.default({ props: { a: 1 } }).run(
 			"return [ctx.props, await tool.hasToken()]", { tool })`, `[{"a":1},true]`)
 		s.cellGives(`return [await tool.hasToken(), await room.note(4)]`, "[true,[1,3,4]]")
 
 		const talk = client + `ws.accept(); return ask("a")`
-		const upgrade = `.fetch("http://t/", { headers: { upgrade: "websocket", run: encodeURIComponent(
+		const upgrade = `.fetch("http://t/", { headers: { upgrade: "websocket",
+			run: encodeURIComponent(
 			"const p = new WebSocketPair(); p[1].accept(); p[1].onmessage = () => p[1].send('b');" +
 			"return new Response(null, { status: 101, webSocket: p[0] })") } })).webSocket;`
 		for _, gives := range []func(body, want string){s.gives, s.cellGives} {
@@ -243,24 +250,30 @@ func TestLoadedCodeCannotReadOrForgeAddresses(t *testing.T) {
 		}
 
 		const forged = notSent + "it names a service or an object..."
-		for _, stub := range []string{`service(` + vaultAddress + `)`, `object("Room", "b", false, "x")`} {
+		for _, stub := range []string{`service(` + vaultAddress + `)`,
+			`object("Room", "b", false, "x")`} {
 			value := `payload([0, ` + stub + `, "open"])`
-			s.gives(`await begin(host.call, "", target(tool).key, 0, "use", "m", `+value+`)`, forged)
+			s.gives(`await begin(host.call, "", target(tool).key, 0, "use", "m", `+value+`)`,
+				forged)
 			s.gives(`tamper("done", (a) => a[2] = `+value+`)`, forged)
 			s.gives(`tamper("useStub", (a) => a[2] = `+value+`); await callback()`, forged)
-			s.gives(`tamper("answerStub", (a) => a[2] = `+value+`); await tool.use({ f() {} }, "f")`,
-				forged)
+			s.gives(`tamper("answerStub", (a) => a[2] = `+value+`);
+				await tool.use({ f() {} }, "f")`, forged)
 			s.cellGives(`host.put(self(), false, ["k", `+stub+`])`, notSent+"it has a stub or...")
-			s.gives(`host.decodeMessage(host.encodeMessage(`+stub+`))`, notSent+"it has a stub or...")
-			s.gives(`tamper("done", (a) => a[2] = `+value+`); throw new Error("plain")`, "Error: plain")
+			s.gives(`host.decodeMessage(host.encodeMessage(`+stub+`))`,
+				notSent+"it has a stub or...")
+			s.gives(`tamper("done", (a) => a[2] = `+value+`); throw new Error("plain")`,
+				"Error: plain")
 		}
 
 		// Without a list of stubs, the opened address would come back as plain data.
 		s.gives(`tamper("useStub", (a) => a[2] = payload(service(target(tool).key), [], null))
 			await callback()`, notSent+"it has a stub or...")
 		s.is(`return (await `+inGuest(`tamper("done", (a) => a[2] =
-			payload(object(target(room).cls, target(room).key, false, "x", "admin")))`)+`).name`, `"a"`)
-		s.gives(`return ctx.exports.default`, "DataCloneError: Entrypoints to dynamically-loaded...")
+			payload(object(target(room).cls, target(room).key, false, "x", "admin")))`)+`).name`,
+			`"a"`)
+		s.gives(`return ctx.exports.default`,
+			"DataCloneError: Entrypoints to dynamically-loaded...")
 		s.gives(`tamper("done", (a) => a[2] = payload(service("\n\ndefault")))`, forged)
 	})
 }
@@ -274,7 +287,8 @@ func TestLoadedCodeMakesOnlyTheCallsOfAStub(t *testing.T) {
 			`"note", "w", []`, `"fetch", "u", []`, `"note", "p", 1`, `"note", "", [0]`} {
 			s.gives(to+`await begin(host.call, cls, key, 0, `+rest+`)`, notValid)
 		}
-		s.gives(to+`await begin(host.fetchObject, cls, key, ["PUT", "http://r/", "", ["secret", 1]])`,
+		s.gives(to+`await begin(host.fetchObject, cls, key,
+			["PUT", "http://r/", "", ["secret", 1]])`,
 			"TypeError: cannot send the request of a loaded Worker: it is malformed")
 		s.gives(`await begin(host.call, "", target(tool).key, 0, "same", "m",
 			payload([0], [[null, "secret", 1]]))`, notSent+"it is malformed")
@@ -301,14 +315,17 @@ func TestLoadedCodeCallsAGrantedGoClass(t *testing.T) {
 
 func TestLoadedCodeCannotForgeHeads(t *testing.T) {
 	withGuest(t, js.Confinement{}, func(s guestSite) {
-		const headers = `{ headers: { "cf-connecting-ip": "192.0.2.1", "x-real-ip": "192.0.2.2", a: "b",
+		const headers = `{ headers: { "cf-connecting-ip": "192.0.2.1",
+			"x-real-ip": "192.0.2.2", a: "b",
 			"cloudflare-workers-version-key": "k" } }`
 		s.gives(`return (await tool.fetch("http://t/head", `+headers+`)).json()`,
 			`["http://t/head",{"a":"b"}]`)
-		s.gives(`return tool.describe(new Request("http://t/", `+headers+`))`, `["http://t/",{"a":"b"}]`)
+		s.gives(`return tool.describe(new Request("http://t/", `+headers+`))`,
+			`["http://t/",{"a":"b"}]`)
 		s.want(`return `+fetchOf("env.GUEST", `return ctx.exports.default.fetch(
 			"http://g/?return Response.json([...request.headers])", `+headers+`)`,
-			`headers: { "cf-connecting-ip": "192.0.2.1" }`), `[["a","b"],["cf-connecting-ip","192.0.2.1"]]`)
+			`headers: { "cf-connecting-ip": "192.0.2.1" }`),
+			`[["a","b"],["cf-connecting-ip","192.0.2.1"]]`)
 
 		s.gives(`tamper("fetchService", (a) => a[3][1] = "http://T/x/../head")
 			return (await tool.fetch("http://t/")).json()`, `["http://t/head",{}]`)
@@ -320,10 +337,13 @@ func TestLoadedCodeCannotForgeHeads(t *testing.T) {
 		for _, change := range []string{`[0] = 0`, `[0] = 101`, `[2] = "Cookie\na"`, `[3] = []`,
 			`[3] = 1`, `[4] = "secret"`, `[4] = -1`, `[6] = 1`} {
 			s.is(`await `+fetchOf("env.GUEST", `tamper("done", (a) => a[2]`+change+`)
-				return new Response("a")`, ""), "TypeError: cannot send the response of a loaded...")
+				return new Response("a")`, ""),
+				"TypeError: cannot send the response of a loaded...")
 		}
-		s.is(`return (await `+inGuest(`return [new Response("a", { status: 201, headers: { a: "b" } }),
-			Response.error()]`)+`).map((r) => [r.status, r.headers.get("a")])`, `[[201,"b"],[0,null]]`)
+		s.is(`return (await `+inGuest(`return [new Response("a", { status: 201,
+			headers: { a: "b" } }),
+			Response.error()]`)+`).map((r) => [r.status, r.headers.get("a")])`,
+			`[[201,"b"],[0,null]]`)
 	})
 }
 
@@ -332,7 +352,8 @@ func TestLoadedCodeThrowsOnlyTheErrorsOfTheSystemThatItHasMet(t *testing.T) {
 		s.program.External = append(s.program.External,
 			binding.Binding{Kind: binding.Service, Name: "LATE", Target: "late"})
 		const origin = `'{"code":16,"retryable":true}'`
-		const forged = `throw Object.assign(new Error("no"), { "ringfence:origin": ` + origin + ` })`
+		const forged = `throw Object.assign(new Error("no"),
+			{ "ringfence:origin": ` + origin + ` })`
 		for body, want := range map[string]actor.Code{
 			forged: actor.CodeApp,
 			`await late.run().catch(() => {});` + forged: actor.CodeApp,
@@ -369,8 +390,8 @@ func TestGlobalOutboundNull(t *testing.T) {
 		`await (await import("node:dns/promises")).lookup("localhost")`,
 	} {
 		s.gives(body, "Error: This worker is not permitted to access the internet via global "+
-			"functions like fetch(). It must use capabilities (such as bindings in 'env') to talk to "+
-			"the outside world.")
+			"functions like fetch(). It must use capabilities (such as bindings in 'env') "+
+			"to talk to the outside world.")
 	}
 	s.gives(`return [await (await fetch("data:,a")).text(), await tool.hasToken()]`, `["a",true]`)
 	if len(lines) > 0 {
@@ -384,20 +405,25 @@ func TestGlobalOutboundService(t *testing.T) {
 		o := s.origin()
 		for _, gives := range []func(body, want string){s.gives, s.cellGives} {
 			gives(`return (await fetch("http://a.test/b")).text()`, `"tool GET http://a.test/b "`)
-			gives(`const body = new ReadableStream({ pull(c) { c.enqueue(new Uint8Array([99])); c.close() } })
+			gives(`const body = new ReadableStream(
+				{ pull(c) { c.enqueue(new Uint8Array([99])); c.close() } })
 				return (await fetch("http://a.test/", { method: "PUT", body })).text()`,
 				`"tool PUT http://a.test/ c"`)
-			gives(`const r = await fetch("http://a.test/307?http://b.test/", { method: "PUT", body: "c" })
+			gives(`const r = await fetch("http://a.test/307?http://b.test/",
+				{ method: "PUT", body: "c" })
 				return [r.redirected, await r.text()]`, `[true,"tool PUT http://b.test/ c"]`)
-			gives(`return (await fetch("http://a.test/307?http://b.test/", { redirect: "manual" })).status`,
+			gives(`return (await fetch("http://a.test/307?http://b.test/",
+				{ redirect: "manual" })).status`,
 				"307")
 			gives(`return (await fetch("http://a.test/empty")).status`, "204")
 			gives(`await fetch("http://a.test/throw")`, "RangeError: no")
 			gives(`{`+connected+`return ask("a") }`, `"echo a"`)
 			gives(`{`+client+`const ws = (await fetch("http://a.test/",
-				{ headers: { upgrade: "websocket" } })).webSocket; ws.accept(); return ask("a") }`, `"echo a"`)
+				{ headers: { upgrade: "websocket" } })).webSocket; ws.accept()
+				return ask("a") }`, `"echo a"`)
 			gives(`await connect("`+at+`").opened`, "Error: cannot open a TCP socket or look up...")
-			gives(`await begin(host.lookUpHost, "localhost")`, "Error: cannot open a TCP socket or...")
+			gives(`await begin(host.lookUpHost, "localhost")`,
+				"Error: cannot open a TCP socket or...")
 		}
 		s.gives(`const { get } = await import("node:http")
 			return (await new Promise((r) => get("http://a.test/empty", r))).statusCode`, "204")
@@ -416,13 +442,15 @@ func TestLoadedCodeInheritsTheNetwork(t *testing.T) {
 			begin(host.fetch, inlet, "GET", "http://a.test/silent", "", null);`
 		s.gives(early+`return [await begin(host.peekInlet, inlet),
 			await begin(host.writeInlet, inlet, new Uint8Array(1))]`, "[null,false]")
-		s.gives(early+`await begin(host.readInlet, inlet, self())`, "Error: cannot read the body...")
+		s.gives(early+`await begin(host.readInlet, inlet, self())`,
+			"Error: cannot read the body...")
 		s.gives(early+`await begin(host.fetch, inlet, "GET", "http://a.test/", "", null)`, notValid)
 		const socket = `const inlet = next()
 			await begin(host.dialServer, inlet, "http://a.test/socket", "");`
 		s.gives(socket+`await begin(host.fetch, next(), "PUT", "http://a.test/", "", inlet)`,
 			"Error: cannot read the body...")
-		s.gives(socket+`await Promise.all([1, 2, 3].map(() => begin(host.readServer, inlet)))`, notValid)
+		s.gives(socket+`await Promise.all([1, 2, 3].map(() => begin(host.readServer, inlet)))`,
+			notValid)
 		s.gives(socket+`host.sendToServer(inlet, "a"); host.retryServer(inlet)`, notValid)
 	})
 }
@@ -440,12 +468,16 @@ func TestTCPOfLoadedCode(t *testing.T) {
 		t.Errorf("the server has got %q", got)
 	}
 
-	dial := `const inlet = next(), dial = () => begin(host.dialTCP, inlet, "` + host + `", ` + port + `);`
-	s.gives(dial+`dial(); await begin(host.readTCP, inlet)`, "TypeError: This socket has been closed.")
+	dial := `const inlet = next(),
+		dial = () => begin(host.dialTCP, inlet, "` + host + `", ` + port + `);`
+	s.gives(dial+`dial(); await begin(host.readTCP, inlet)`,
+		"TypeError: This socket has been closed.")
 	s.gives(dial+`dial(); await dial()`, notValid)
 	s.gives(dial+`await dial(); await dial()`, notValid)
-	s.gives(dial+`await dial(); begin(host.readTCP, inlet); await begin(host.readTCP, inlet)`, notValid)
-	s.gives(dial+`await dial(); await Promise.all([1, 2].map(() => begin(host.writeTCP, inlet, null)))`,
+	s.gives(dial+`await dial(); begin(host.readTCP, inlet);
+		await begin(host.readTCP, inlet)`, notValid)
+	s.gives(dial+`await dial();
+		await Promise.all([1, 2].map(() => begin(host.writeTCP, inlet, null)))`,
 		notValid)
 	s.gives(`await begin(host.dialTCP, host.openInlet(1), "`+host+`", `+port+`)`, notValid)
 }
@@ -490,16 +522,19 @@ func TestARequestOfLoadedCodeEndsAlthoughItNeverAnswers(t *testing.T) {
 func TestStorageOfLoadedCode(t *testing.T) {
 	withGuest(t, js.Confinement{}, func(s guestSite) {
 		s.cellGives(`await ctx.storage.put({ a: new Set([1]), b: 2 })
-			ctx.storage.transactionSync(() => ctx.storage.sql.exec("CREATE TABLE t AS SELECT ? AS n", 3))
+			ctx.storage.transactionSync(() =>
+				ctx.storage.sql.exec("CREATE TABLE t AS SELECT ? AS n", 3))
 			return [[...await ctx.storage.get("a")], [...(await ctx.storage.list()).keys()],
-				[...ctx.storage.kv.list({ start: "b" })], ctx.storage.sql.exec("SELECT n FROM t").one()]`,
+				[...ctx.storage.kv.list({ start: "b" })],
+				ctx.storage.sql.exec("SELECT n FROM t").one()]`,
 			`[[1],["a","b"],[["b",2]],{"n":3}]`)
 		s.gives(`host.get(self(), "a")`, "Error: Cannot perform I/O on behalf of a different...")
 		s.cellGives(`host.sql(self(), "SELECT ?", [[]])`, notValid)
 		s.is(`await `+inCell("b", `host.takeRows(self())`), notValid)
 
-		s.cellGives(`host.sql(self(), "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) " +
-			"SELECT i FROM n LIMIT 100000", []); shared.rows = host.takeRows(self())
+		s.cellGives(`host.sql(self(), "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL " +
+			"SELECT i + 1 FROM n) SELECT i FROM n LIMIT 100000", [])
+			shared.rows = host.takeRows(self())
 			return host.readRows(self(), shared.rows).length > 0`, "true")
 		s.is(`await `+inCell("b", `host.readRows(self(), shared.rows)`),
 			"Error: Cannot perform I/O on behalf of a different...")
@@ -528,8 +563,10 @@ func TestALoaderGrantsEnvAndTheNetwork(t *testing.T) {
 	at, _ := listenForLines(t)
 	s := newGuestSite(t, js.Config{}, js.Confinement{})
 	s.is(`return `+load(`const seen = JSON.stringify(tool[Object.getOwnPropertySymbols(tool)[0]])
-		return [await tool.hasToken(), await room.note(1), seen.includes("\\tg"), seen.includes("Tool"),
-			await (await fetch("http://`+at+`/")).text()]`, "globalOutbound: ctx.exports.Tool")+`.run()`,
+		return [await tool.hasToken(), await room.note(1), seen.includes("\\tg"),
+			seen.includes("Tool"),
+			await (await fetch("http://`+at+`/")).text()]`,
+		"globalOutbound: ctx.exports.Tool")+`.run()`,
 		`[true,[1],true,false,"tool GET http://`+at+`/ "]`)
 	s.is(`await `+load(`await fetch("http://`+at+`/")`, "globalOutbound: null")+`.run()`,
 		"Error: This worker is not permitted to access the internet...")
@@ -537,15 +574,18 @@ func TestALoaderGrantsEnvAndTheNetwork(t *testing.T) {
 
 func TestLoadedCodeReachesOnlyItsOwnFacets(t *testing.T) {
 	withGuest(t, js.Confinement{}, func(s guestSite) {
-		const facet = `const facet = ctx.facets.get("f", () => ({ id: "f", class: ctx.exports.Cell({ props: { a: 1 } }) }));`
+		const facet = `const facet = ctx.facets.get("f",
+			() => ({ id: "f", class: ctx.exports.Cell({ props: { a: 1 } }) }));`
 		s.cellGives(facet+`tamper("call", (a) => shared.args = a)
-			return facet.run("return [ctx.props, await tool.hasToken()]", { tool })`, `[{"a":1},true]`)
+			return facet.run("return [ctx.props, await tool.hasToken()]", { tool })`,
+			`[{"a":1},true]`)
 		s.cellGives(facet+`ctx.facets.abort("f", new RangeError("no")); return 1`, "1")
 
 		const again = `await begin(host.call, ...shared.args.slice(1, 6), [0, "return 1"])`
 		s.gives(`await begin(host.call, "\tfacet", "-1", 0, "run", "m", [0])`, notGranted)
 		s.is(`await `+inCell("b", again), "Error: Cannot perform I/O on behalf of a different...")
-		s.cellGives(`tamper("done", (a) => a[2] = payload(object(...shared.args.slice(1, 3), false, "")))`,
+		s.cellGives(`tamper("done", (a) => a[2] =
+			payload(object(...shared.args.slice(1, 3), false, "")))`,
 			notSent+"it names a service or an object...")
 	})
 }
@@ -561,7 +601,8 @@ func TestSQLOfALoadedFacetCountsAsItsCPUTime(t *testing.T) {
 	body := fmt.Sprintf(`const worker = env.LOADER.load({ compatibilityDate: "2026-06-01",
 			mainModule: "main.js", modules: { "main.js": %q }, limits: { cpuMs: 1000 } })
 		const app = ctx.facets.get("app", () => ({ class: worker.getDurableObjectClass("App") }))
-		return Response.json([await app.run(3), await app.run(-1).catch((e) => /CPU/.test(e) || e.message)])`,
+		return Response.json([await app.run(3),
+			await app.run(-1).catch((e) => /CPU/.test(e) || e.message)])`,
 		source)
 	s.want(fmt.Sprintf("return inside(%q)", body), "[3,true]")
 }
@@ -575,7 +616,8 @@ func TestSubRequestsOfLoadedCode(t *testing.T) {
 		return [await callback(), await tool.same(() => {}).catch(String)]`, fields)+`
 		return [await worker.run(() => 1), await worker.run(() => 2)]`,
 		`[[1,"Error: Too many subrequests."],[2,"Error: Too many subrequests."]]`)
-	s.is(`await `+load(`await tool.same(); await this.ctx.exports.default.twice()`, fields)+`.run()`,
+	s.is(`await `+load(`await tool.same();
+		await this.ctx.exports.default.twice()`, fields)+`.run()`,
 		"Error: Too many subrequests.")
 }
 
@@ -612,21 +654,25 @@ func TestLoadedCodeCannotFillTheNode(t *testing.T) {
 			await Promise.all([1, 2, 3, 4, 5].map(write))`, busy)
 		read := func(pieces int) string {
 			return fmt.Sprintf(`return (await (await %s).arrayBuffer()).byteLength`,
-				fetchOf("ctx.exports.default", fmt.Sprintf(`let n = %d; return new Response(new ReadableStream(
-					{ pull: (c) => n-- ? c.enqueue(new Uint8Array(1e5)) : c.close() }))`, pieces), ""))
+				fetchOf("ctx.exports.default", fmt.Sprintf(`let n = %d;
+					const pull = (c) => n-- ? c.enqueue(new Uint8Array(1e5)) : c.close()
+					return new Response(new ReadableStream({ pull }))`, pieces), ""))
 		}
 		s.gives(read(20), "2000000")
 		s.gives(read(50), busy)
 
 		s.gives(`return new Array(2e6)`, notSent+"it has more than about a million elements...")
 		s.gives(`const b = new Uint8Array(3e5 + 5).fill(0x80); b.set([0xdd, 0, 4, 0x93, 0xe0])
-			tamper("done", (a) => a[2] = b)`, notSent+"it has more than about a million elements...")
-		s.gives(`return Array.from({ length: 1025 }, () => () => {})`, notSent+"it has more than 1,024...")
+			tamper("done", (a) => a[2] = b)`,
+			notSent+"it has more than about a million elements...")
+		s.gives(`return Array.from({ length: 1025 }, () => () => {})`,
+			notSent+"it has more than 1,024...")
 
 		// The stream has a chunk, and so its reader does not ask for more.
 		s.is(`return (await (await `+fetchOf("env.GUEST", `tamper("writePipe", (a) => {
 				for (let i = 0; i < 100; i++) real.writePipe(a[0], new Uint8Array(65536)) })
-			return new Response(new ReadableStream({ start(c) { c.enqueue("a"); c.close() } }))`, "")+
+			return new Response(new ReadableStream(
+				{ start(c) { c.enqueue("a"); c.close() } }))`, "")+
 			`).body.getReader().read()).value.length <= 65536`, "true")
 
 		for _, pile := range []string{`host.openInlet(1)`, `host.localSocket()`,
@@ -648,7 +694,8 @@ func TestLoadedCodeHasTheTraceOfItsStep(t *testing.T) {
 		trace := tracing.Parse("00-"+strings.Repeat("a", 32)+"-"+strings.Repeat("b", 16)+"-01", "")
 		resp, err := s.rt.Fetch(tracing.With(s.t.Context(), trace), s.program, runs(`return `+
 			fetchOf("env.GUEST", `await scheduler.wait(1); return fetch("http://a.test/")`, "")))
-		if err != nil || !strings.Contains(string(resp.Body)+drainAny(resp), strings.Repeat("a", 32)) {
+		if err != nil ||
+			!strings.Contains(string(resp.Body)+drainAny(resp), strings.Repeat("a", 32)) {
 			s.t.Errorf("got %+v, %v; want a request in the visitor's trace", resp, err)
 		}
 	})

@@ -158,7 +158,8 @@ func TestAFailedIDCanBeLoadedAgain(t *testing.T) {
 		"return new Response()`)"+`
 		const call = use(env.LOADER.get("a", () => counter)).catch(e => e.message)
 		await inside("ctx.abort()").catch(() => {})
-		return call`, `"The request which initiated this dynamic worker load has already completed."`)
+		return call`,
+		`"The request which initiated this dynamic worker load has already completed."`)
 
 	// A request that does not use its stub still supplies the code.
 	s.is(`env.LOADER.get("a", () => scheduler.wait(20).then(() => counter)); return 0`, "0")
@@ -285,7 +286,8 @@ func TestLoadedCodeLeavesHalfOfTheBudget(t *testing.T) {
 	s.is(hog+`shared.waiting = 0; shared.gate = new Promise(f => shared.open = f)
 		ctx.waitUntil(Promise.all([hog("e", true), hog("f", true)]))
 		await until(() => shared.waiting === 2)
-		return hog("g").finally(shared.open)`, "Error: cannot give the loaded Worker more memory...")
+		return hog("g").finally(shared.open)`,
+		"Error: cannot give the loaded Worker more memory...")
 }
 
 func TestLoadedLinesAppearUnderTheirHost(t *testing.T) {

@@ -155,7 +155,8 @@ func TestBurstsOfLoadsLeaveNothingOver(t *testing.T) {
 
 func TestSandboxFailsOnlyTheCallThatBreaksIt(t *testing.T) {
 	needSandbox(t)
-	rt := js.New(js.Config{Memory: 16 << 20, Budget: 1 << 30, Logger: slog.New(slog.DiscardHandler)})
+	rt := js.New(js.Config{Memory: 16 << 20, Budget: 1 << 30,
+		Logger: slog.New(slog.DiscardHandler)})
 	defer rt.Close()
 	neighbour := newSandboxed(greeter)
 	count := 0
@@ -180,7 +181,8 @@ func TestSandboxFailsOnlyTheCallThatBreaksIt(t *testing.T) {
 func TestSandboxSurvivesAKilledChild(t *testing.T) {
 	needOwnChildren(t)
 	// This budget keeps no child ready, so the object's is the only one.
-	p := pad{jstest.NewWith(t, js.Config{Isolates: 1, Budget: 64 << 20}, newSandboxed(scratchpad)), t}
+	p := pad{jstest.NewWith(t, js.Config{Isolates: 1, Budget: 64 << 20},
+		newSandboxed(scratchpad)), t}
 	p.want(`return this.add(1)`, "1")
 
 	call := p.Ref("Pad/a").Start(t.Context(), "run", `this.add(1); console.log("loops"); for (;;);`)
@@ -215,7 +217,8 @@ func TestSandboxJoinsModulesAndKeepsItsParsers(t *testing.T) {
 	rt := js.New(js.Config{})
 	defer rt.Close()
 	vm, offered := rt.OpenSandbox(t)
-	for _, name := range []string{"parseURL", "importKey", "runCodec", "writeHTML", "generateKeys"} {
+	for _, name := range []string{"parseURL", "importKey", "runCodec", "writeHTML",
+		"generateKeys"} {
 		if offered[name] != nil {
 			t.Errorf("the node offers %s", name)
 		}

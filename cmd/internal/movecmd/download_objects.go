@@ -48,8 +48,8 @@ func (d *download) fetchClasses(ctx context.Context) error {
 		return nil
 	}
 	if d.route.OverlooksFacets() && !d.withoutFacets {
-		d.say("Warning: the data of facets is not copied, and this dump.js cannot tell which objects " +
-			"have any; if yours use facets, run `move init`, and deploy to the old home.")
+		d.say("Warning: the data of facets is not copied, and this dump.js cannot tell which " +
+			"objects have any; if yours use facets, run `move init`, and deploy to the old home.")
 	}
 	if err := f.findObjects(ctx); err != nil {
 		return err

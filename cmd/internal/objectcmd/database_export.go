@@ -48,8 +48,8 @@ func ExportDatabase(ctx context.Context, a *shell.App, cl *shell.Asker, object s
 	defer os.Remove(raw.Name())
 	err = cmp.Or(download(raw), raw.Close())
 	if hasFacets {
-		fmt.Fprintln(a.Err, "note: its facets have databases of their own; inspect lists them, and "+
-			"--facet selects one")
+		fmt.Fprintln(a.Err, "note: its facets have databases of their own; inspect lists them, "+
+			"and --facet selects one")
 	}
 	if err != nil {
 		return err

@@ -21,7 +21,8 @@ func AddFacetFlag(c *cobra.Command) func() ops.FacetPath {
 // writeFacets writes a row for each facet, with the flags that select it.
 func writeFacets(row func(name, format string, args ...any), i *ops.Inspection) {
 	for _, f := range i.Facets {
-		size := fmt.Sprintf("%s, %s", shell.Plural(f.Keys, "key"), shell.Plural(int(f.Bytes), "byte"))
+		size := fmt.Sprintf("%s, %s", shell.Plural(f.Keys, "key"),
+			shell.Plural(int(f.Bytes), "byte"))
 		if f.Partial {
 			size = "at least " + size
 		}

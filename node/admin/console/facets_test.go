@@ -38,7 +38,8 @@ func TestFacetsInBrowser(t *testing.T) {
 		path := ops.FacetPath{value.Text(fmt.Sprint("user", 10+i))}
 		room.Facets = append(room.Facets, ops.ExportedFacet{Path: path, Storage: key("k")})
 	}
-	err = operator.Change(t.Context(), ops.ChangeRequest{Object: room.Object, Line: encode(t, room)})
+	err = operator.Change(t.Context(),
+		ops.ChangeRequest{Object: room.Object, Line: encode(t, room)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -275,7 +275,8 @@ func (vm *VM) receive() (op int, values Args) {
 			if c.taken += size; c.taken == len(c.in) && cap(c.in) > largeBuffer {
 				c.in, c.taken = make([]byte, 0, smallBuffer), 0
 			}
-			d := decoder{natives: vm.natives.open, rest: have[headSize:size], room: vm.findMaxFrame()}
+			d := decoder{natives: vm.natives.open, rest: have[headSize:size],
+				room: vm.findMaxFrame()}
 			list, _ := d.readValue(0).([]any)
 			return int(have[headSize-1]), list
 		}

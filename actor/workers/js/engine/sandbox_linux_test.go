@@ -159,8 +159,10 @@ func configureRogue(t testing.TB, vm **VM, p *process.Child) Config {
 	})
 	return Config{Memory: 16 << 20, Sandbox: func() (*process.Child, error) { return p, nil },
 		Failure: func(err error) []any { return []any{err.Error()} },
-		Module:  func(_, name string) *Module { return map[string]*Module{loaded.Name: loaded}[name] },
-		Route:   func(Owner) Route { return Park },
+		Module: func(_, name string) *Module {
+			return map[string]*Module{loaded.Name: loaded}[name]
+		},
+		Route: func(Owner) Route { return Park },
 		Funcs: map[string]Func{
 			"echo":    func(a Args) (any, error) { return a.Any(0), nil },
 			"fail":    func(a Args) (any, error) { return nil, errors.New(a.Text(0)) },
@@ -315,8 +317,9 @@ func FuzzSandboxFrames(f *testing.F) {
 			in = append(in, s.out...)
 		}
 
-		vm = &VM{cfg: cfg, mainName: "runtime:main.js", natives: natives{open: map[uintptr]*Native{}},
-			child: &child{Child: sink, in: in, childMemory: childMemory{limit: cfg.Memory}}}
+		vm = &VM{cfg: cfg, mainName: "runtime:main.js",
+			natives: natives{open: map[uintptr]*Native{}},
+			child:   &child{Child: sink, in: in, childMemory: childMemory{limit: cfg.Memory}}}
 		vm.nameChildFuncs()
 		err := vm.Step(time.Hour, "step")
 		if errors.Is(err, ErrBroken) && err != errMalformed && err != ErrMemory || vm.Used() < 0 {

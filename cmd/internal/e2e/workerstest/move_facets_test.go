@@ -73,7 +73,8 @@ func TestUploadSparesFacetsInTheCluster(t *testing.T) {
 	m.old.do("name", "BOX", "named", "put", "v", "2")
 	save(t, m.project, files{"names.txt": "late"})
 	m.download(0, "--again")
-	m.upload(1).says("Box/named: ", "Box/late: it keeps its old place, because its facets", "2 items")
+	m.upload(1).says("Box/named: ", "Box/late: it keeps its old place, because its facets",
+		"2 items")
 	m.does("storage", "Box/named", "--facet", "f").says("k\t1")
 	m.does("storage", "Box/#"+id, "--facet", "f").says("k\t1")
 }

@@ -183,7 +183,8 @@ func (c *checker) record(ctx context.Context, f Finding, isFirst bool, size int6
 	}
 	switch {
 	case err != nil:
-		r.Unchecked = append(r.Unchecked, Finding{Object: f.Object, Facet: f.Facet, Error: err.Error()})
+		r.Unchecked = append(r.Unchecked,
+			Finding{Object: f.Object, Facet: f.Facet, Error: err.Error()})
 	case size > 0:
 		r.Checked++
 		r.Bytes += size

@@ -119,7 +119,8 @@ func (s *Service) storage(_ context.Context, at place, body []byte) ([]byte, err
 		return nil, err
 	}
 	s.keepBlobs(at) // the role reader downloads files this way
-	entries, next, err := readEntries(space, string(q.Prefix), string(q.From), q.Limit, storageBytes)
+	entries, next, err := readEntries(space, string(q.Prefix), string(q.From), q.Limit,
+		storageBytes)
 	if err == nil && id == deploy.TableID {
 		err = hideInTable(entries)
 	}

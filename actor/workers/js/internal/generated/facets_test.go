@@ -32,6 +32,7 @@ func (g *generator) facetStatement(p place) statement {
 	inner := place{lane: p.lane, depth: p.depth, inFacet: true, sparesAlarm: true, mayReset: true,
 		usesFacets: true, sharesFacets: true}
 	return g.write(p, `await this.guard($lane, async () => this.note($lane, await this.facet(`+name+
-		`).`+g.pick(`run("%s")`, `run("%s")`, `fetch("http://facet/%s").then((r) => r.json())`)+`))`,
+		`).`+g.pick(`run("%s")`, `run("%s")`,
+		`fetch("http://facet/%s").then((r) => r.json())`)+`))`,
 		g.method(inner))
 }

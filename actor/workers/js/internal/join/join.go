@@ -94,7 +94,8 @@ func (j *joiner) options() api.BuildOptions {
 	// The entry has a fixed name, because the bundler would look for a pattern on the disk.
 	o.EntryPoints = []string{"main"}
 	o.TsconfigRaw = "{}"
-	o.Platform = api.PlatformNeutral                              // for browsers, it would define process.env.NODE_ENV
+	// For browsers, it would define process.env.NODE_ENV.
+	o.Platform = api.PlatformNeutral
 	o.Define = map[string]string{"require": "globalThis.require"} // an ES module has none
 	o.Plugins = []api.Plugin{{Name: "join", Setup: func(build api.PluginBuild) {
 		build.OnResolve(api.OnResolveOptions{Filter: ".*"}, j.resolve)

@@ -137,7 +137,8 @@ func (p *Child) patrol() {
 	isDemoted := false
 	for !p.Exited() {
 		time.Sleep(patrolEvery)
-		now := sample{at: readClock(), cpu: p.ReadCPU(), worked: time.Duration(p.guard.worked.Load())}
+		now := sample{at: readClock(), cpu: p.ReadCPU(),
+			worked: time.Duration(p.guard.worked.Load())}
 		if now.worked < 0 {
 			now.order = now.worked
 			now.worked += readClock() + clockOffset

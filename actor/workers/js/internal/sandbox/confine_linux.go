@@ -102,7 +102,8 @@ func restrictFiles() error {
 		handled.Handled_access_net = unix.LANDLOCK_ACCESS_NET_BIND_TCP |
 			unix.LANDLOCK_ACCESS_NET_CONNECT_TCP
 	}
-	if version >= 8 { // earlier, each thread is a domain of its own, and could not signal the others
+	// Before version 8, each thread is a domain of its own, and could not signal the others.
+	if version >= 8 {
 		handled.Scoped = unix.LANDLOCK_SCOPE_SIGNAL | unix.LANDLOCK_SCOPE_ABSTRACT_UNIX_SOCKET
 	}
 	ruleset, _, errno := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET,

@@ -243,7 +243,8 @@ func TestLandlockAloneHidesFiles(t *testing.T) {
 		t.Skipf("this kernel offers no Landlock: %v", errno)
 	}
 	most := 0
-	if _, _, errno := syscall.AllThreadsSyscall(unix.SYS_GETPID, 0, 0, 0); errno != 0 && version < 8 {
+	if _, _, errno := syscall.AllThreadsSyscall(unix.SYS_GETPID, 0, 0, 0); errno != 0 &&
+		version < 8 {
 		most = 1 // with cgo, the other thread has only the filter
 	}
 
@@ -295,7 +296,8 @@ func TestChildOfAnUpgradedOrdinaryNodeStartsAndDiesWithIt(t *testing.T) {
 	node := &exec.Cmd{Path: file, Args: []string{"node"}, Dir: "/", Stderr: os.Stderr}
 	if uids, _ := os.ReadFile("/proc/self/uid_map"); os.Geteuid() == 0 &&
 		strings.Contains(string(uids), "4294967295") { // a user namespace may have no other user
-		node.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}
+		node.SysProcAttr = &syscall.SysProcAttr{
+			Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}
 	}
 	in, _ := node.StdinPipe()
 	out, _ := node.StdoutPipe()

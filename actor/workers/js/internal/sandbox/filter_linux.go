@@ -28,7 +28,8 @@ const threadFlags = unix.CLONE_VM | unix.CLONE_FS | unix.CLONE_FILES | unix.CLON
 // Operations of futex. Those that inherit priorities have had many flaws, and nothing uses them.
 const (
 	futexWait, futexWake, futexWaitBits, futexWakeBits = 0, 1, 9, 10
-	futexOptions                                       = 128 | 256 // private, and the real-time clock
+
+	futexOptions = 128 | 256 // private, and the real-time clock
 )
 
 // listRules returns what Go's runtime needs, also with cgo and the race detector. The frequent
