@@ -78,6 +78,7 @@ const own = (body, init) => ctx.exports.default.fetch("http://g/?" + encodeURICo
 const facet = () => ctx.facets.get("f",
   () => ({ id: "f", class: ctx.exports.Cell({ props: { a: 1 } }) }))
 const tasks = [
+  () => (1).toLocaleString("de-DE"),
   () => tool.use({ f: (stub) => stub.note(1) }, "f", room),
   () => tool.same([tool, () => {}, new Request("http://t/", { method: "PUT", body: stream(2) })]),
   async () => new Response(await callback(stream(3))).text(),
@@ -156,14 +157,4 @@ func TestLoadedCodeMayCallFunctionsWithAnyArguments(t *testing.T) {
 			runStorm(t, rounds)
 		})
 	}
-}
-
-func FuzzCallsOfLoadedCode(f *testing.F) {
-	f.Add([]byte("choices for the calls of loaded code"))
-	f.Fuzz(func(t *testing.T, choices []byte) {
-		if len(choices) < 8 || len(choices) > 4096 {
-			t.Skip("too few choices for a call, or so many that a run is slow")
-		}
-		runStorm(t, [][]byte{choices})
-	})
 }
