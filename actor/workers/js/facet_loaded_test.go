@@ -135,7 +135,7 @@ func TestLoadedCodeCannotKeepItselfRunning(t *testing.T) {
 }
 
 func TestALoadedFacetsOwnCallsShareItsCPULimit(t *testing.T) {
-	skipIfInstrumented(t)
+	skipIfInstrumented(t, "a single call of work takes nearly the whole limit")
 	t.Parallel()
 	p := newLoadingPad(t, js.Config{})
 	for _, isBelow := range []bool{false, true} {

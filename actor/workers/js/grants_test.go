@@ -642,7 +642,7 @@ func TestSubRequestsOfLoadedFacets(t *testing.T) {
 }
 
 func TestLoadedCodeCannotFillTheNode(t *testing.T) {
-	skipIfInstrumented(t)
+	skipIfInstrumented(t, "the last loop reaches the CPU limit before the memory limit")
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newGuestSite(t, js.Config{Memory: 16 << 20, Budget: 512 << 20}, js.Confinement{})

@@ -20,7 +20,7 @@ func TestLoadedCodeGetsItsLocalesFromTheNode(t *testing.T) {
 }
 
 func TestALoadedFacetLearnsThatTheBudgetIsUsedUp(t *testing.T) {
-	skipIfInstrumented(t)
+	skipIfInstrumented(t, "an empty child takes 37 MiB of the 48 that loaded code may have")
 	t.Parallel()
 	p := newLoadingPad(t, js.Config{Budget: 96 << 20})
 	p.want(`return app(ctx, env, "f").tick(110 << 20).catch((error) =>

@@ -57,11 +57,11 @@ func newLoaderSite(t *testing.T, cfg js.Config) site {
 	return site{t, w.Runtime, p, w}
 }
 
-// skipIfInstrumented is for tests near a limit of memory or CPU time. The kernel's figures for a
-// child include the race detector's, which are several times larger.
-func skipIfInstrumented(t *testing.T) {
+// skipIfInstrumented is for tests near a limit of memory or CPU time. effect is what the race
+// detector does to the test if it also instruments the engine.
+func skipIfInstrumented(t *testing.T, effect string) {
 	if slowtest.Instrumented {
-		t.Skip("the instrumentation would exceed the limits")
+		t.Skip("with the race detector, " + effect)
 	}
 }
 
@@ -260,7 +260,7 @@ func TestAMisspeltLimitIsRefused(t *testing.T) {
 }
 
 func TestALoadedLeakStopsBeforeTheHost(t *testing.T) {
-	skipIfInstrumented(t)
+	skipIfInstrumented(t, "an empty child takes 37 MiB of the 48 that loaded code may have")
 	t.Parallel()
 	s := newLoaderSite(t, js.Config{Budget: 96 << 20})
 	s.is(`return use(env.LOADER.load(code("globalThis.all = [];" +
@@ -274,7 +274,7 @@ func TestALoadedLeakStopsBeforeTheHost(t *testing.T) {
 }
 
 func TestLoadedCodeLeavesHalfOfTheBudget(t *testing.T) {
-	skipIfInstrumented(t)
+	skipIfInstrumented(t, "each child takes 90 MiB, so two exceed half of the budget")
 	t.Parallel()
 	s := newLoaderSite(t, js.Config{Budget: 320 << 20})
 	const hog = `const hog = (id, waits) => use(env.LOADER.get(id, () => code(
@@ -443,7 +443,7 @@ func TestTheTopLevelOfLoadedCodeIsLimited(t *testing.T) {
 }
 
 func TestLoadedCodeGetsNoAdviceThatCannotHelp(t *testing.T) {
-	skipIfInstrumented(t)
+	skipIfInstrumented(t, "the child exceeds its memory limit before its stack overflows")
 	t.Parallel()
 	s := newLoaderSite(t, js.Config{})
 	s.is(`return use(env.LOADER.load(code(
