@@ -147,6 +147,19 @@ func TestToolsCopyAndRemoveFacets(t *testing.T) {
 	})
 }
 
+// The root's pages take several requests, and the facets' pages must still begin with their first.
+func TestFacetsFollowALargeDatabaseInAnExport(t *testing.T) {
+	t.Parallel()
+	virtual(t, func(t *testing.T) {
+		own := facetPages(roomID, 10<<20/pagefile.PageSize)
+		c, _ := startWithFacets(t, roomID, append(own, facetPages(roomID, 2, "a")...))
+
+		other := nodetest.StartSmall(t, nil, memos(nil))
+		importText(t, other, exportText(t, c), ops.Refuse, false)
+		wantTree(t, "import", other, roomID, readTree(c, roomID))
+	})
+}
+
 func TestImportNoticesEveryOtherFacet(t *testing.T) {
 	t.Parallel()
 	virtual(t, func(t *testing.T) {

@@ -137,7 +137,7 @@ func dataLines(k keySpace, from *ops.ExportCursor, records *stored.Records, w op
 			return nil, nil, err
 		}
 		add(own)
-		at.From = p.Next
+		at.From, nestedFrom = p.Next, ""
 	}
 	if hasNested && (isNested || at.From == nil) {
 		var nested []json.RawMessage
