@@ -64,6 +64,17 @@ type costRow struct {
 // TestCosts compares the work of each kind of operation with a table. It counts, because a loss of
 // a few per cent disappears in the noise of any timing. It must not be parallel: allocations are
 // counted for the whole process.
+//
+// The counts are those of three nodes with 16 shards, one caller and the simulated network, in
+// virtual time. An idle round is subtracted, and gossip and rare work such as compactions are left
+// out. QuickJS hides its small allocations, so its function calls and jumps are counted instead.
+//
+// The rows HTTP and JavaScript write through the web port. A message includes the sending call and
+// the receiver's write, and in "message of many" one call sends 20. A step is a tenth of a run. SQL
+// updates one row in an open database, and "new object" is an activation with its first write.
+//
+// The test also fails if a count exceeds the last release's table, which is never rewritten, unless
+// testdata/cost-rises.txt lists the rise with its reason.
 func TestCosts(t *testing.T) {
 	// Allocations depend on the toolchain, so the quick tests leave them out.
 	columns := costColumns[:]
@@ -158,7 +169,7 @@ func (c *meteredCluster) measureRound(calls int, call func()) (least cost) {
 
 func formatCosts(rows []costRow) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "# What one operation costs three nodes and their caller. bench/README.md "+
+	fmt.Fprintf(&b, "# What one operation costs three nodes and their caller. TestCosts "+
 		"explains it.\n# Written with %s on %s/%s by\n#   %s\n#\n%-16s",
 		runtime.Version(), runtime.GOOS, runtime.GOARCH, costsCommand, "# operation")
 	for _, column := range costColumns {
