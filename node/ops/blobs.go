@@ -78,6 +78,30 @@ func (r record) listRetired(bucket string) (objects []string) {
 	return objects
 }
 
+// ListBlobs yields the blobs of an object, which has none unless it is an R2 bucket. list is
+// Client.Objects, or a node's equivalent. It ends with the first error.
+func ListBlobs(ctx context.Context, list func(context.Context, ObjectsRequest) (*Objects, error),
+	object string) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		bucket, more := strings.CutPrefix(object, binding.ClassR2+"/")
+		for q := (ObjectsRequest{Class: binding.ClassBlob, Prefix: bucket + "/"}); more; {
+			page, err := list(ctx, q)
+			if err != nil {
+				yield("", err)
+				return
+			}
+			for _, o := range page.Objects {
+				// A blob with a further slash belongs to a bucket with a longer name.
+				random := strings.TrimPrefix(o.Key, q.Prefix)
+				if !strings.Contains(random, "/") && !yield(o.Object, nil) {
+					return
+				}
+			}
+			q.Cursor, more = page.Cursor, page.Cursor != ""
+		}
+	}
+}
+
 // How many records FindBrokenFiles reads at a time, and how many of them it checks at once.
 const (
 	checkPage  = 1000

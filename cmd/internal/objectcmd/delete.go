@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor/hosting"
-	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 	"github.com/ringfence/ringfence/node/ops"
@@ -88,9 +87,12 @@ without a terminal.`,
 // deleteObject deletes an object, and the blobs of a bucket. The bucket goes first, so that no file
 // lacks a blob. The blobs are listed before that, because later ones may belong to new files.
 func deleteObject(ctx context.Context, a *shell.App, cl *shell.Asker, object string) (int, error) {
-	blobs, err := listBlobs(ctx, cl, object)
-	if err != nil {
-		return 0, err
+	var blobs []string
+	for blob, err := range ops.ListBlobs(ctx, cl.Objects, object) {
+		if err != nil {
+			return 0, err
+		}
+		blobs = append(blobs, blob)
 	}
 	if err := cl.Delete(ctx, ops.DeleteRequest{Object: object}); err != nil {
 		return 0, err
@@ -105,25 +107,6 @@ func deleteObject(ctx context.Context, a *shell.App, cl *shell.Asker, object str
 		p.Show("deleted %d of %d blobs", i+1, len(blobs))
 	}
 	return 1 + len(blobs), nil
-}
-
-// listBlobs returns nothing unless the object is an R2 bucket.
-func listBlobs(ctx context.Context, cl *shell.Asker, object string) (blobs []string, _ error) {
-	bucket, more := strings.CutPrefix(object, binding.ClassR2+"/")
-	for q := (ops.ObjectsRequest{Class: binding.ClassBlob, Prefix: bucket + "/"}); more; {
-		page, err := cl.Objects(ctx, q)
-		if err != nil {
-			return nil, err
-		}
-		for _, o := range page.Objects {
-			random := strings.TrimPrefix(o.Object, q.Class+"/"+q.Prefix)
-			if !strings.Contains(random, "/") { // or its bucket has a longer name
-				blobs = append(blobs, o.Object)
-			}
-		}
-		q.Cursor, more = page.Cursor, page.Cursor != ""
-	}
-	return blobs, nil
 }
 
 func deleteAll(a *shell.App, c *cobra.Command, cl *shell.Asker, class string) (n int, err error) {

@@ -131,14 +131,23 @@ func TestWorkerMovesToV8AndBack(t *testing.T) {
 // postToEditor fails unless the response has a text.
 func (c *cluster) postToEditor(route string, q any, want string) {
 	c.t.Helper()
-	body, err := json.Marshal(q)
-	check(c.t, err)
-	r, err := http.Post("http://"+c.All[0].HTTP+"/v1/admin/"+route, "", bytes.NewReader(body))
-	check(c.t, err)
-	defer r.Body.Close()
-	if body, err = io.ReadAll(r.Body); err != nil || !strings.Contains(string(body), want) {
-		c.t.Fatalf("%s: got %s, %v; want %s", route, body, err, want)
+	body := postToAdmin(c.t, "http://"+c.All[0].HTTP, route, q)
+	if !strings.Contains(string(body), want) {
+		c.t.Fatalf("%s: got %s; want %s", route, body, want)
 	}
+}
+
+// postToAdmin returns the body of the admin API's response, whatever its status.
+func postToAdmin(t *testing.T, console, route string, q any) []byte {
+	t.Helper()
+	body, err := json.Marshal(q)
+	check(t, err)
+	r, err := http.Post(console+"/v1/admin/"+route, "", bytes.NewReader(body))
+	check(t, err)
+	defer r.Body.Close()
+	body, err = io.ReadAll(r.Body)
+	check(t, err)
+	return body
 }
 
 func TestDevRemembersV8(t *testing.T) {

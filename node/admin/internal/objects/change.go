@@ -120,11 +120,19 @@ func (s *Service) answerImport(ctx context.Context, body []byte) ([]byte, error)
 	return s.changeFor(ctx, ops.ChangeRequest{Object: q.Object, Line: body})
 }
 
-// answerDelete deletes an object, for a sender that has no ticket.
+// answerDelete deletes an object, for a sender that has no ticket. It refuses an R2 bucket with
+// blobs: nothing would ever drop them, and they may be too many to delete within one request.
 func (s *Service) answerDelete(ctx context.Context, body []byte) ([]byte, error) {
 	var q ops.DeleteRequest
 	if err := decodeJSON(body, &q); err != nil {
 		return nil, err
+	}
+	for _, err := range ops.ListBlobs(ctx, s.ListObjects, q.Object) {
+		if err != nil {
+			return nil, err
+		}
+		return nil, fmt.Errorf("cannot delete %s: that would leave the blobs of its files behind; "+
+			"run the command `delete %[1]s`, which deletes them too", q.Object)
 	}
 	return s.changeFor(ctx, ops.ChangeRequest{Object: q.Object, Delete: true, Unserved: q.Unserved})
 }
