@@ -20,14 +20,14 @@ func ListLostEdits(ctx context.Context, s Sender, w *plan.Worker, u *Upload) ([]
 		if err != nil {
 			return nil, err
 		}
-		lost = append(lost, running.listLostEdits(u.Sources)...)
+		lost = append(lost, running.ListLostEdits(u.Sources)...)
 	}
 	slices.Sort(lost)
 	return slices.Compact(lost), nil
 }
 
-// listLostEdits compares the edited files with those of next. Both may be nil.
-func (s *Sources) listLostEdits(next *Sources) (lost []string) {
+// ListLostEdits returns the edited files that differ in next, sorted. Both may be nil.
+func (s *Sources) ListLostEdits(next *Sources) (lost []string) {
 	if s == nil {
 		return nil
 	}
@@ -37,6 +37,7 @@ func (s *Sources) listLostEdits(next *Sources) (lost []string) {
 			lost = append(lost, name)
 		}
 	}
+	slices.Sort(lost)
 	return lost
 }
 

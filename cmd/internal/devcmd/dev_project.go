@@ -225,6 +225,9 @@ func (p *devProject) deploy(ctx context.Context, u *deploy.Upload,
 		return nil, err
 	}
 	defer cl.Close()
+	if err := p.saveEdits(ctx, cl, u); err != nil {
+		return nil, err
+	}
 	o.Dev = true
 	return deploy.Deploy(ctx, cl, u, o)
 }

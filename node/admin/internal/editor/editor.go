@@ -206,7 +206,7 @@ func (e *Editor) Patch(ctx context.Context, d *Draft) (map[string]string, error)
 		return nil, err
 	}
 	changed, err := contents(s, d.Changes)
-	return map[string]string{"patch": patch(s, changed)}, err
+	return map[string]string{"patch": s.Patch(changed)}, err
 }
 
 // build bundles a draft, and passes the result to use.
@@ -237,7 +237,7 @@ func (e *Editor) build(ctx context.Context, d *Draft, use func(*deploy.Upload) e
 	}
 	u.Exports.Classes = slices.Sorted(maps.Values(v.Classes))
 	if len(changed) > 0 {
-		project := originals(u.Sources, changed)
+		project := u.Sources.Originals(changed)
 		if u, err = e.bundler.Rebundle(ctx, u, changed); err != nil {
 			return err
 		}

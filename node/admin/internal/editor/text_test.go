@@ -77,10 +77,10 @@ func TestPatchApplies(t *testing.T) {
 				}
 			}
 			c := exec.Command(tool[0], tool[1:]...)
-			c.Dir, c.Stdin = dir, strings.NewReader(patch(s, changed))
+			c.Dir, c.Stdin = dir, strings.NewReader(s.Patch(changed))
 			c.Env = append(os.Environ(), "GIT_CONFIG_GLOBAL="+os.DevNull, "GIT_CONFIG_NOSYSTEM=1")
 			if out, err := c.CombinedOutput(); err != nil {
-				t.Fatalf("%v: %s\n%s", err, out, patch(s, changed))
+				t.Fatalf("%v: %s\n%s", err, out, s.Patch(changed))
 			}
 			for name, want := range changed {
 				got, err := os.ReadFile(filepath.Join(dir, name))
@@ -99,7 +99,7 @@ func TestPatchBeginsAtTheProject(t *testing.T) {
 			"added": own("1\n"), "brief": own("1\n")},
 		Project: map[string][]byte{"once": []byte("1\n"), "twice": []byte("1\n"),
 			"back": []byte("1\n"), "added": nil, "brief": nil, "gone": []byte("1\n")}}
-	got := patch(s, map[string][]byte{"twice": []byte("3\n"), "back": []byte("1\n"), "brief": nil})
+	got := s.Patch(map[string][]byte{"twice": []byte("3\n"), "back": []byte("1\n"), "brief": nil})
 	want := "--- /dev/null\n+++ b/added\n@@ -0,0 +1 @@\n+1\n" +
 		"--- a/gone\n+++ /dev/null\n@@ -1 +0,0 @@\n-1\n" +
 		"--- a/once\n+++ b/once\n@@ -1 +1 @@\n-1\n+2\n" +
