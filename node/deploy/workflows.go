@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor/flow/runs"
 	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/actor/workers/program"
+	"github.com/ringfence/ringfence/node/deploy/plan"
 )
 
 // mapWorkflows returns the workflows by their classes. A stable version runs its workflows. The
@@ -43,6 +44,20 @@ func (f *Follower) FindWorkflow(class string) program.Declared {
 		return v.declared[class]
 	}
 	return program.Declared{}
+}
+
+// FindLastRollback returns the number of the table that has last rolled a Worker back, or 0.
+func (f *Follower) FindLastRollback(worker string) uint64 {
+	v := f.view.Load()
+	if v == nil || v.table.Workers[worker] == nil {
+		return 0
+	}
+	for _, d := range slices.Backward(v.table.Workers[worker].History) {
+		if d.Kind == plan.KindRollback && d.Delay == 0 { // with a delay, it completes a rollout
+			return d.Number
+		}
+	}
+	return 0
 }
 
 // HasObjects reports whether a class is known to be one of Durable Objects.

@@ -26,6 +26,7 @@ import (
 // Table is the process's table of deployments. *deploy.Follower describes the methods.
 type Table interface {
 	FindWorkflow(class string) program.Declared
+	FindLastRollback(worker string) uint64
 	HasObjects(class string) bool
 }
 

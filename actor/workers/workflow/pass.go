@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -120,6 +121,7 @@ type pass struct {
 
 	hasNoPlace   bool // after a rest, so it must end soon
 	hasAttempted bool
+	lastRollback uint64                // when the pass last had the stable code and secrets
 	spans        map[int]*tracing.Span // of the attempts that run
 	failing      retry.Failure
 }
@@ -209,12 +211,25 @@ func (p *pass) conditions(ctx context.Context) scheduler.Conditions {
 	return scheduler.Conditions{
 		Now:      now(),
 		Halts:    stable == nil,
-		Suspends: p.hasNoPlace || p.mustLeave(!p.hasAttempted),
+		Suspends: p.isRolledBack() || p.hasNoPlace || p.mustLeave(!p.hasAttempted),
 		Yields:   stable != p.declared.Program || p.givesWay(ctx, !p.hasAttempted),
 		Hurries:  p.givesWay(ctx, false) || p.place.isOverdue(),
 		Replays:  p.process.Replays,
 		Rests:    p.place.isResting,
 	}
+}
+
+// isRolledBack reports whether the Worker has had a rollback since the code or the secrets of the
+// pass were replaced. That must end bad code or a leaked secret, so it cannot wait for a nested
+// step as other deployments do.
+func (p *pass) isRolledBack() bool {
+	own := p.declared.Program
+	last := p.process.Table.FindLastRollback(own.Worker) // first, or it could be newer than stable
+	stable := p.process.Table.FindWorkflow(p.state.ID().Class).Program
+	if stable != nil && stable.Version == own.Version && maps.Equal(stable.Secrets, own.Secrets) {
+		p.lastRollback = last
+	}
+	return last > p.lastRollback
 }
 
 func (p *pass) decide(ctx context.Context) scheduler.Decision {

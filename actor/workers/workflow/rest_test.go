@@ -106,6 +106,31 @@ func TestDeploymentLetsAnAttemptFinishItsNestedWait(t *testing.T) {
 	})
 }
 
+func TestRollbackSuspendsOnlyOutdatedAttempts(t *testing.T) {
+	runRigWith(t, false, func(r *rig) {
+		const body = `await ` + request + `; await step.do("next", () => note("next"))`
+		setSecret := func(value string) {
+			p := *r.Source.Program.Load()
+			p.Secrets = map[string]string{"KEY": value}
+			r.Source.Program.Store(&p)
+		}
+		r.start(body)
+		r.expect(time.Minute, "asked")
+
+		r.rollbacks.Add(1) // to the code that it has
+		r.expect(time.Minute, "")
+		setSecret("new")
+		r.expect(time.Minute, "")
+		r.expectStatus(`"running"`)
+
+		r.rollbacks.Add(1)
+		r.expect(time.Minute, "")
+		r.expectStatus(`"waiting"`)
+		r.send("go", "1")
+		r.expect(time.Minute, "asked next")
+	})
+}
+
 func TestOutdatedPassNeedsAPlaceAfterItsRest(t *testing.T) {
 	runRigWith(t, false, func(r *rig) {
 		const body = `await step.do("x", once, async () => {

@@ -35,10 +35,11 @@ type rig struct {
 	props string // of the next deployment's binding
 	read  int    // bytes of the log
 
-	triggers *trigger.Process
-	passes   atomic.Int64
-	isDown   atomic.Bool // no pass can begin
-	isCutOff atomic.Bool // the table cannot be read
+	triggers  *trigger.Process
+	passes    atomic.Int64
+	rollbacks atomic.Uint64
+	isDown    atomic.Bool // no pass can begin
+	isCutOff  atomic.Bool // the table cannot be read
 }
 
 // runRig runs a test twice: as in a cluster, and with a replay after each step.
@@ -140,6 +141,8 @@ func (r *rig) Refresh(context.Context) error {
 
 func (r *rig) ListStable() []*program.Program { return nil }
 func (r *rig) HasObjects(string) bool         { return false }
+
+func (r *rig) FindLastRollback(string) uint64 { return r.rollbacks.Load() }
 
 func (r *rig) FindWorkflow(name string) program.Declared {
 	p := r.Source.Program.Load()

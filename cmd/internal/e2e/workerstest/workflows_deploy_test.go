@@ -291,3 +291,28 @@ func TestSessionsSteerOnlyCopiesOfRuns(t *testing.T) {
 	web.comesTo("/status/a", "one,one")
 	d.stop()
 }
+
+func TestRollbackTakesASecretFromARunInANestedWait(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	saveJob(t, dir, "shop", "shop")
+	save(t, dir, files{"w.js": strings.Replace(jobCode, "passes++", `return step.do("outer",
+		async () => {
+			await step.do("inner", () => this.env.KEY)
+			await step.waitForEvent("go", { type: "go" })
+			return this.env.KEY
+		})`, 1)})
+	c := startCluster(t, dir, 1, false, "slow")
+	version := c.does("deploy", "--json").deployed().Version
+	c.run(0, "leaked", "secret", "put", "KEY")
+	web := &process{t: t, url: "http://" + c.All[0].Web}
+	web.answers("/create/a", "a")
+	c.awaitOutput(true, "inner", "storage", "Workflow_my_job/a")
+
+	c.run(0, "fresh", "secret", "put", "KEY")
+	web.answers("/status/a", "running")
+	c.does("rollback", version)
+	web.comesTo("/status/a", "waiting")
+	web.answers("/send/a", "ok")
+	web.comesTo("/status/a", "fresh")
+}
