@@ -289,7 +289,7 @@ that download up to date instead, which transfers only what has changed.`,
 		if err != nil {
 			return fmt.Errorf("cannot check: %w", err)
 		}
-		return u.printCheck(f.asJSON)
+		return u.printCheck(c.Context(), f.project, f.asJSON)
 	}
 	return c
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/movecmd/movedir"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell/hook"
 )
 
 // uploadWorkers is how many objects or files of a store are compared and sent at a time.
@@ -288,18 +289,18 @@ func (u *upload) printUpload(asJSON bool) error {
 	return u.printTotals(asJSON, text.String(), fields, u.uploadRemedy())
 }
 
-func (u *upload) printCheck(asJSON bool) error {
+func (u *upload) printCheck(ctx context.Context, which hook.Project, asJSON bool) error {
 	text := choose(u.refusesOldIDs(), "Copied: ", "Equal: ") + u.describeKinds() + ".\n" +
 		u.objects.describe("") + u.oldIDs.describe() + u.describeHold()
-	if u.failed == 0 {
-		text += u.adviceAfterCheck() + "\n"
+	if u.failed == 0 && !asJSON {
+		text += u.adviceAfterCheck(ctx, which) + "\n"
 	}
 	return u.printTotals(asJSON, text, u.fields(), u.checkRemedy())
 }
 
 // adviceAfterCheck advises deleting the old Worker only if the check has covered its objects.
 // Both sides of the comparison come from one list, so it cannot notice what that list lacks.
-func (u *upload) adviceAfterCheck() string {
+func (u *upload) adviceAfterCheck(ctx context.Context, which hook.Project) string {
 	var empty []string
 	for _, s := range u.project.stores {
 		if s.Kind == movedir.Class && !u.hasData(s) {
@@ -318,6 +319,8 @@ func (u *upload) adviceAfterCheck() string {
 	case len(u.project.names(movedir.Class)) > 0 && shell.Setting("CLOUDFLARE_API_TOKEN") == "":
 		return "Warning: only the objects that you have listed were compared. Keep the old Worker " +
 			"until a check with CLOUDFLARE_API_TOKEN has passed."
+	case len(u.project.names(movedir.Class)) > 0:
+		return cmp.Or(warnOfFacets(ctx, which), adviceRemove)
 	}
 	return adviceRemove
 }

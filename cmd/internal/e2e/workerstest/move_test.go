@@ -321,7 +321,13 @@ func TestCheckAdvisesRemovalOnlyAfterComparingObjects(t *testing.T) {
 	m.create("BOX", "a", "put", "v", "1")
 	moveAndCheck("no data of Counter was found")
 	m.create("TIN", "a", "put", "v", "1")
-	moveAndCheck("delete the old Worker")
+	moveAndCheck("mentions facets")
+	m.check(0).lacks("delete the old Worker")
+
+	code, err := os.ReadFile(filepath.Join(m.project, "index.js"))
+	check(t, err)
+	save(t, m.project, files{"index.js": strings.ReplaceAll(string(code), "facets", "other")})
+	m.check(0).says("delete the old Worker").lacks("facets") // although dump.js has the word
 
 	save(t, m.project, files{"names.txt": "a"})
 	m.env = append(m.env, "CLOUDFLARE_API_TOKEN=")
