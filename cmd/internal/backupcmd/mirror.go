@@ -143,7 +143,8 @@ func runMirror(ctx context.Context, a *shell.App, f *mirrorFlags) (err error) {
 		a.NewProgress().Say("ringfence: %v", err)
 		os.Exit(1)
 	}
-	if r.mirror, err = mirror.Open(ctx, f.cfg); err != nil {
+	// Opening is brief, and would report an interruption as a fault of the file.
+	if r.mirror, err = mirror.Open(context.WithoutCancel(ctx), f.cfg); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, r.mirror.Close()) }()

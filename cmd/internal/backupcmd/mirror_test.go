@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -49,5 +50,29 @@ func TestOnlyANewMirrorGivesUpOnAFailingBucket(t *testing.T) {
 		if !errors.Is(err, start.want) {
 			t.Errorf("start %d: got %v, want %v", i, err, start.want)
 		}
+	}
+}
+
+// A supervisor may stop a mirror at any time, and takes an error for a failure of the service.
+func TestMirrorMayBeStoppedWhileItOpensItsFile(t *testing.T) {
+	files := bucket.NewMemory()
+	order(backuptest.New(t, files, 1, 1))
+	f := &mirrorFlags{keys: new(keyFiles), every: time.Millisecond}
+	f.cfg.Bucket = files
+	f.cfg.Out = filepath.Join(t.TempDir(), "all.db")
+	a := &shell.App{Out: io.Discard, Err: io.Discard}
+	if err := runMirror(t.Context(), a, f); err != nil {
+		t.Fatal(err)
+	}
+
+	stopped, stop := context.WithCancel(t.Context())
+	stop()
+	err := runMirror(stopped, a, f)
+	if err == nil || !strings.HasPrefix(err.Error(), "interrupted") {
+		t.Errorf("one round: got %v, want an interruption", err)
+	}
+	f.follow = true
+	if err := runMirror(stopped, a, f); err != nil {
+		t.Errorf("with --follow: %v", err)
 	}
 }
