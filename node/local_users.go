@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 
@@ -68,6 +69,8 @@ func explainUser(err error) error {
 	switch {
 	case err == nil:
 		return nil
+	case errors.Is(err, peercred.ErrHungUp): // nobody reads a refusal, and no setting would help
+		return io.EOF
 	case !errors.Is(err, peercred.ErrStranger):
 		return transport.Refuse(transport.CodeBusy, "%v", err)
 	}

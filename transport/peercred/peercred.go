@@ -22,6 +22,10 @@ func (stranger) Is(target error) bool { return target == ErrStranger }
 
 const errNoOwner = stranger("no process on this machine holds the other end")
 
+// ErrHungUp is the [ErrStranger] for a client that closed its connection before it was checked, so
+// that its user is no longer known. Trusted clients do that too, if they give up on a busy server.
+const ErrHungUp = stranger("the other end has closed the connection")
+
 // socket is what the kernel reports about one socket.
 type socket struct {
 	local       netip.Addr
@@ -59,6 +63,9 @@ func checkClient(client, server netip.AddrPort) error {
 	// If the connection is gone, the kernel reports whoever listens at the client's port now.
 	if s.isListening {
 		return errNoOwner
+	}
+	if !s.isHeld {
+		return ErrHungUp
 	}
 	return s.check()
 }
