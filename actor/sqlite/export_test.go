@@ -121,3 +121,17 @@ func (db *DB) WasBrief(text string) bool { return db.engine.prepared[text].wasBr
 func (db *DB) ExecUnchecked(ctx context.Context, text string) error {
 	return db.run(ctx, func(e *engine) error { return e.internal(text) })
 }
+
+// ReadStored returns the stored values of pages 1 to last, which is what an export has of them.
+func (db *DB) ReadStored(ctx context.Context, last byte) (all []byte, _ error) {
+	for n := range last {
+		for kind := range byte(2) {
+			raw, _, err := db.host.Page(ctx, string([]byte{0, 0, 0, n + 1, kind}))
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, raw...)
+		}
+	}
+	return all, nil
+}

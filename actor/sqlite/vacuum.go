@@ -25,7 +25,8 @@ func (e *engine) vacuum(st *statement) error {
 	}
 
 	e.rules.off = true // it consists of statements that objects may not run
-	defer func() { e.rules.off = false }()
+	e.file.Erases = true
+	defer func() { e.rules.off, e.file.Erases = false, false }()
 	return st.Exec()
 }
 
@@ -103,5 +104,8 @@ func (e *engine) vacuumIfDue() error {
 	if err := cmp.Or(st.Err(), st.Close()); err != nil {
 		return err
 	}
+
+	e.file.Erases = true
+	defer func() { e.file.Erases = false }()
 	return e.internal(add + "VACUUM;" + drop)
 }

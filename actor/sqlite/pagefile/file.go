@@ -32,6 +32,9 @@ type File struct {
 	// Context is what the Store is given. Set it before each use by another event: files of SQLite
 	// have no way for it.
 	Context context.Context
+	// Erases makes Flush replace a page instead of storing its difference, under which deleted rows
+	// would stay in the store and in exports. Page 1 has no rows but those of the schema.
+	Erases bool
 
 	store Store
 	head  head // as Begin or Flush has seen it
@@ -298,6 +301,9 @@ func (f *File) flush(s stage, out []actor.Entry) (size int, err error) {
 			}
 		}
 		d, short := difference(base, page, maxDifference)
+		if f.Erases && n > 1 && len(d) > 0 && !bytes.Equal(base, zeros) {
+			short = false
+		}
 		if !short {
 			out, base = append(out, entry(pageKey(n), page)), page
 		}
