@@ -15,6 +15,8 @@ type base struct {
 	dir   string
 	index *index // nil until it is read
 	fault error  // why it cannot be used
+
+	encrypted bool // its index is
 }
 
 // unfinished reports whether the base is known to have no index.
@@ -49,10 +51,12 @@ func (b *Backup) readIndex(ctx context.Context, x *base) error {
 	o, err := b.open(ctx, x.dir+"/"+indexName, 0)
 	if err == nil && (o.Index == nil || o.Index.Start.name() != x.start) {
 		err = &fileError{o.Path, damaged("it is not the index of this base snapshot")}
+	} else if err == nil {
+		err = b.checkEncrypted(o.header, x.start)
 	}
 	switch {
 	case err == nil:
-		x.index = o.Index
+		x.index, x.encrypted = o.Index, o.key != nil
 	case isFault(err):
 		x.fault = err
 	default:

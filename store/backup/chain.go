@@ -266,6 +266,8 @@ func (c *chain) read(ctx context.Context, r ref) (*header, error) {
 	o, err := c.openLog(ctx, r, 0)
 	if err == nil && c.head != nil && o.Settings != c.head.Settings {
 		err = &fileError{o.Path, damaged("it has other settings than the newest file")}
+	} else if err == nil {
+		err = c.checkEncrypted(o.header, r.name())
 	}
 	if err != nil {
 		if isFault(err) {

@@ -94,6 +94,11 @@ func (b *Backup) find(ctx context.Context, w When, lenient bool) (*Point, error)
 	if err := w.checkCluster(b.cluster); err != nil {
 		return nil, err
 	}
+	if w.name.Number == 0 {
+		if err := b.checkPlainHead(ctx); err != nil {
+			return nil, err
+		}
+	}
 	newest := b
 	b, err := b.chainAt(ctx, w)
 	if errors.Is(err, ErrKey) {

@@ -28,7 +28,9 @@ func (p *Point) Replay(ctx context.Context, sel Selection,
 			return fmt.Errorf("cluster %v has no shard %d", p.Cluster, s)
 		}
 	}
-	err := (&replay{Point: p, sel: sel, apply: apply}).run(ctx)
+	r := &replay{Point: p, sel: sel, apply: apply}
+	err := r.run(ctx)
+	r.notePlain()
 	if isFault(err) && len(p.Reloaded()) < len(p.Shards) {
 		return fmt.Errorf("%w: %w", ErrBroken, err)
 	} else if isFault(err) {

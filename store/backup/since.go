@@ -19,6 +19,8 @@ type Mark struct {
 	Bytes    []int64  `msgpack:"bytes"` // shardLog.Bytes, by shard
 	// StandsDown is that of [Activity].
 	StandsDown bool `msgpack:"stands_down"`
+	// Sealed says that the file is encrypted. Then all later ones must be.
+	Sealed bool `msgpack:"sealed,omitempty"`
 }
 
 // IsZero reports whether m stands for the empty state.
@@ -31,7 +33,7 @@ func (m *Mark) Moment() Moment { return m.File.moment() }
 func (p *Point) Mark() Mark {
 	h := p.needs[0].end
 	m := Mark{Settings: h.Settings, File: h.Log.File, Hash: h.hash, Bookmark: h.bookmark(),
-		StandsDown: h.Log.StandsDown}
+		StandsDown: h.Log.StandsDown, Sealed: h.key != nil}
 	for _, s := range h.Log.Shards {
 		m.Bytes = append(m.Bytes, s.Bytes)
 	}
@@ -116,6 +118,10 @@ func findNext(ctx context.Context, f files, since *Mark) (_ *Point, settled bool
 	h, err := k.read(ctx, k.head.Log.Last)
 	if err != nil {
 		return nil, false, err
+	}
+	if since.Sealed && h.key == nil {
+		return nil, false, refuse("cannot trust file %s: it is unencrypted but follows encrypted "+
+			"ones, so it may be forged; remove such files, or start over without the key", h.Path)
 	}
 	if ok, err := k.leadsFrom(ctx, since, h.Log.File.Number); !ok {
 		return nil, false, err

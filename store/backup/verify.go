@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -22,7 +23,14 @@ type Report struct {
 	Faults   []string // empty if the backup is sound
 	Notes    []string
 	Newest   Moment // the newest restore point that works; zero if none does
+	// IsStale says that Newest is older than a running cluster leaves it. It is no fault, because
+	// the cluster may be stopped, and it is never set for copies.
+	IsStale bool
 }
+
+// staleAfter is far more than the minute after which even an idle cluster stores a restore point.
+// So a restart, or a replica of the bucket that lags, does not reach it.
+const staleAfter = time.Hour
 
 const (
 	fullRemedy = "if the cluster still runs, run `ringfence backup now --full`: " +
@@ -61,6 +69,11 @@ func (b *Backup) Verify(ctx context.Context, tempDir string,
 	for _, why := range all.faults {
 		r.fault(why)
 	}
+	if err := b.checkPlainHead(ctx); errors.As(err, new(refusal)) {
+		r.fault(err)
+	} else if err != nil {
+		return r, err
+	}
 	if err := b.readAll(ctx, all.files, &r, progress); err != nil {
 		return r, err
 	}
@@ -81,6 +94,7 @@ func (b *Backup) Verify(ctx context.Context, tempDir string,
 			p.Moment))
 	}
 	r.Newest = p.Moment
+	r.IsStale = !b.HoldsCopies() && b.opened.Sub(p.Time) > staleAfter+b.Activity().Every
 	err = b.compareBases(ctx, p, tempDir, &r)
 	if isFault(err) {
 		r.fault(err)

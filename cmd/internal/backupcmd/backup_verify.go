@@ -32,6 +32,8 @@ type verifiedBackup struct {
 	Notes    []string `json:"notes,omitempty"`
 	// Newest is the time of the newest restore point that works.
 	Newest time.Time `json:"newest,omitzero"`
+	// Stale says that a running cluster would have a newer one.
+	Stale bool `json:"stale,omitempty"`
 	// Unfinished is why the check has ended early. It is no fault of the backup.
 	Unfinished string `json:"unfinished,omitempty"`
 }
@@ -59,6 +61,10 @@ to the backup, or if it cannot finish.`,
 		}
 		v, faults := backupVerdict{URL: b.String()}, 0
 		var unfinished error
+		var choice backup.Choice // a cluster that it passes over is not expected to write
+		if len(ids) > 1 {
+			choice, _ = backup.ChooseLatest(c.Context(), b) // verifyBackup reports what is unreadable
+		}
 		for _, id := range ids {
 			report, err := verifyBackup(c.Context(), a, b, id)
 			if c.Context().Err() != nil {
@@ -66,7 +72,8 @@ to the backup, or if it cannot finish.`,
 			}
 			one := verifiedBackup{Cluster: id.String(), Files: report.Files, Bytes: report.Bytes,
 				Compared: report.Compared, Faults: append([]string{}, report.Faults...),
-				Notes: report.Notes, Newest: report.Newest.Time}
+				Notes: report.Notes, Newest: report.Newest.Time,
+				Stale: report.IsStale && choice.Passed[id] == ""}
 			if backup.IsBucketError(err) || errors.Is(err, backup.ErrKey) ||
 				errors.Is(err, backup.ErrTempDir) {
 				one.Unfinished = err.Error()
@@ -113,6 +120,7 @@ func verifyBackup(ctx context.Context, a *shell.App, b bucket.Bucket,
 
 func (v backupVerdict) String() string {
 	var b strings.Builder
+	verdict := "the backup is sound\n"
 	for _, one := range v.Clusters {
 		fmt.Fprintf(&b, "cluster %s  %s  %s  base snapshots of %s compared\n", one.Cluster,
 			shell.Plural(one.Files, "file"), shell.Size(one.Bytes),
@@ -121,12 +129,17 @@ func (v backupVerdict) String() string {
 			fmt.Fprintf(&b, "newest restore point: %s, %v old\n", one.Newest.Format(momentTime),
 				max(time.Since(one.Newest), 0).Round(time.Second))
 		}
+		if one.Stale {
+			b.WriteString("warning: a running cluster would have a newer one, even if idle; " +
+				"unless it is stopped, check the URL and run doctor\n")
+			verdict = "the backup is sound, but stale\n"
+		}
 		writeLines(&b, "note", one.Notes...)
 		writeLines(&b, "fault", one.Faults...)
 		writeLines(&b, "not finished", one.Unfinished)
 	}
 	if v.OK {
-		b.WriteString("the backup is sound\n")
+		b.WriteString(verdict)
 	}
 	return b.String()
 }
