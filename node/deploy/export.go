@@ -64,6 +64,21 @@ func ReadWorkers(line []byte) (map[string]*plan.Worker, error) {
 	return workers, nil
 }
 
+// ReadNames sets names from a line of the table's export, if that line has them.
+func ReadNames(line []byte, names *plan.Names) error {
+	var e ops.Exported
+	if err := json.Unmarshal(line, &e); err != nil {
+		return err
+	}
+
+	for _, entry := range e.Storage {
+		if entry.Key == KeyNames {
+			return actor.Unmarshal(entry.Value, names)
+		}
+	}
+	return nil
+}
+
 // OmitStoredSecrets is OmitSecrets for the value under one key of the table. Only Workers and
 // announcements have secrets: versions, the history and files have just their names.
 func OmitStoredSecrets(key string, value []byte) (_ []byte, omitted []string, err error) {

@@ -31,15 +31,9 @@ func ForeseeClasses(ctx context.Context, s Sender, worker string,
 		code.Reserved = append(code.Reserved, m.Reserved...)
 	}
 
-	// List would hide the secrets.
-	var names plan.Names
-	page, err := ops.New(s, []string{""}, askTime).Storage(ctx,
-		ops.StorageRequest{Object: TableID.String(), Prefix: KeyNames, Limit: 1})
-	if err == nil && len(page.Storage) > 0 {
-		err = actor.Unmarshal(page.Storage[0].Value, &names)
-	}
+	names, err := FetchNames(ctx, s)
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the names of the classes: %w", err)
+		return nil, err
 	}
 
 	reserved := names.Reservations()
@@ -54,6 +48,19 @@ func ForeseeClasses(ctx context.Context, s Sender, worker string,
 		code.Reserved = append(code.Reserved, name)
 	}
 	return all, nil
+}
+
+// FetchNames returns the cluster's classes with the secrets of their IDs, which List would hide.
+func FetchNames(ctx context.Context, s Sender) (names plan.Names, _ error) {
+	page, err := ops.New(s, []string{""}, askTime).Storage(ctx,
+		ops.StorageRequest{Object: TableID.String(), Prefix: KeyNames, Limit: 1})
+	if err == nil && len(page.Storage) > 0 {
+		err = actor.Unmarshal(page.Storage[0].Value, &names)
+	}
+	if err != nil {
+		return names, fmt.Errorf("cannot read the names of the classes: %w", err)
+	}
+	return names, nil
 }
 
 // AcceptOldIDs marks classes whose objects are imported with their IDs from Cloudflare. They need

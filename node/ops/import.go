@@ -36,8 +36,8 @@ type ImportOptions struct {
 	// HoldSince is the time of the export. If set, stored objects are held until they are resumed.
 	HoldSince time.Time
 	// BeforeRelease is called once all objects are stored. If it returns a time, that is the
-	// HoldSince of the objects that have work.
-	BeforeRelease func() time.Time
+	// HoldSince of the objects that have work; of skipped ones only with holdSkipped.
+	BeforeRelease func() (holdSince time.Time, holdSkipped bool)
 }
 
 // Imported counts what an import has done.
@@ -72,7 +72,7 @@ func (c *Client) Import(ctx context.Context, lines iter.Seq2[Line, error],
 	if err == nil && im.count.Failed == im.kept {
 		im.count.Releasing = true
 		if o.BeforeRelease != nil {
-			im.lateHold = o.BeforeRelease()
+			im.lateHold, im.holdSkipped = o.BeforeRelease()
 		}
 		err = im.release(ctx)
 	}
@@ -117,7 +117,9 @@ type importer struct {
 	slots   chan struct{}
 	running sync.WaitGroup
 
-	lateHold time.Time // from BeforeRelease
+	// These are from BeforeRelease.
+	lateHold    time.Time
+	holdSkipped bool
 
 	mu     sync.Mutex
 	busy   map[string]chan struct{} // by object: closed when its line is stored
@@ -308,7 +310,7 @@ func (im *importer) release(ctx context.Context) error {
 
 func (im *importer) releaseAlarm(ctx context.Context, a *heldAlarm) {
 	line, err := json.Marshal(map[string]any{"object": a.Object, "part": true, "alarm": a.Alarm})
-	holds := !im.lateHold.IsZero() && !isReserved(a.Object)
+	holds := !im.lateHold.IsZero() && !isReserved(a.Object) && (im.holdSkipped || !a.Skipped)
 	if err == nil && holds { // one batch replaces the import's pause with the hold
 		err = im.c.Change(ctx, ChangeRequest{Object: a.Object, Resume: true,
 			HoldSince: max(im.lateHold.UnixMilli(), 1)})

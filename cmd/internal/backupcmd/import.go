@@ -172,12 +172,13 @@ func importFrom(ctx context.Context, a *shell.App, cl *shell.Asker, in *importSo
 		Existing:  existing,
 		HoldSince: since,
 		Overdue:   late.Add,
-		BeforeRelease: func() time.Time {
+		BeforeRelease: func() (time.Time, bool) {
 			secrets.settle(ctx, cl, p)
-			if hold || len(secrets.missing) == 0 {
-				return time.Time{}
+			if hold || len(secrets.missing) == 0 && secrets.badIDs == "" {
+				return time.Time{}, false
 			}
-			return cmp.Or(checked.Time, in.modified, time.Now())
+			// A skipped object has the cluster's own IDs, but lacks the same secrets.
+			return cmp.Or(checked.Time, in.modified, time.Now()), len(secrets.missing) > 0
 		},
 		Progress: func(n ops.Imported) {
 			if n.Releasing {

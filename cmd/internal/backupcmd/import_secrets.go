@@ -15,12 +15,15 @@ import (
 )
 
 // secretCheck finds the secrets that imported work would lack, and sets those that the file has.
+// The keys of object IDs are such secrets too, but no import replaces them.
 type secretCheck struct {
 	workers map[string]*plan.Worker // of the file
 	classes map[string]bool         // of the file
+	names   plan.Names              // of the file
 
 	filled  int
 	missing omittedSecrets
+	badIDs  string // see doubtIDs
 }
 
 func newSecretCheck() *secretCheck {
@@ -40,6 +43,7 @@ func (s *secretCheck) noteLines(lines iter.Seq2[ops.Line, error]) iter.Seq2[ops.
 			if err == nil && l.Object == table {
 				workers, _ := deploy.ReadWorkers(l.JSON) // the node reports a bad line
 				maps.Copy(s.workers, workers)
+				_ = deploy.ReadNames(l.JSON, &s.names) // likewise
 			}
 			if !yield(l, err) {
 				return
@@ -50,6 +54,8 @@ func (s *secretCheck) noteLines(lines iter.Seq2[ops.Line, error]) iter.Seq2[ops.
 
 // settle runs once all objects are stored. If the cluster cannot tell what it lacks, the file does.
 func (s *secretCheck) settle(ctx context.Context, cl *shell.Asker, p *shell.Progress) {
+	s.badIDs = s.doubtIDs(ctx, cl)
+
 	listing, cancel := context.WithTimeout(ctx, sourceTime)
 	defer cancel()
 	table, _, err := deploy.List(listing, cl.Conn)
@@ -105,7 +111,13 @@ func (s *secretCheck) describe(program string, n *ops.Imported) string {
 			"made with --secrets,\nusing --skip-existing, or set them:\n" +
 			s.missing.listCommands(program))
 	}
-	if n.KeptHeld > 0 {
+	if s.badIDs != "" {
+		b.WriteString(s.badIDs + ".\n")
+	}
+	if n.KeptHeld > 0 && s.badIDs != "" {
+		fmt.Fprintf(&b, "The work of %s is held, because it could use those IDs. To run it anyway, "+
+			"run \"%s resume\".\n", shell.Plural(n.KeptHeld, "object"), program)
+	} else if n.KeptHeld > 0 {
 		fmt.Fprintf(&b, "The work of %s is held, because it could fail without them. Once they "+
 			"are set, run \"%s resume\".\n", shell.Plural(n.KeptHeld, "object"), program)
 	}

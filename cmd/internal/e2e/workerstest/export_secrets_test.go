@@ -191,3 +191,40 @@ func TestImportedWorkWaitsForSecrets(t *testing.T) {
 	to.does("resume", "--yes")
 	to.awaitAnswer("/rang", "7")
 }
+
+func TestImportedWorkIsHeldIfItsIDsAreInvalid(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	save(t, dir, secretWork)
+	from := startCluster(t, dir, 1, false, "slow")
+	from.run(0, "hush", "secret", "put", "KEY")
+	from.does("deploy")
+	from.answers("", "/set", "undefined")
+	overdue := regexp.MustCompile(`("object":"Clock/a".*"alarm":(\{"at":)?")\d{4}`).
+		ReplaceAllString(from.does("export").out, "${1}2020")
+
+	to := startCluster(t, dir, 1, false, "slow")
+	to.run(0, "seven77", "secret", "put", "KEY")
+	to.does("deploy")
+	held := []string{"IDs of Clock are invalid", "The work of 1 object is held"}
+	to.run(1, overdue, "import", "-").says(held...)
+	to.run(0, overdue, "import", "-", "--skip-existing").says("IDs of Clock are invalid")
+	to.does("resume", "--dry-run").says(`Clock +1`)
+	to.answers("", "/rang", "no")
+	to.does("resume", "--yes")
+	to.awaitAnswer("/rang", "7")
+
+	// The cluster's own object is skipped, and goes on working.
+	to.answers("", "/set", "undefined")
+	to.run(0, overdue, "import", "-", "--skip-existing")
+	if out := to.does("resume", "--dry-run").out; strings.Contains(out, "Clock") {
+		t.Errorf("a skipped object is held: %s", out)
+	}
+
+	// A later deployment of the same cluster has the same keys.
+	from.run(0, "other", "secret", "put", "KEY")
+	if out := from.run(1, overdue, "import", "-", "--replace").out; strings.Contains(out, "invalid") {
+		t.Errorf("the cluster doubts its own IDs: %s", out)
+	}
+	from.awaitAnswer("/rang", "5")
+}
