@@ -113,7 +113,7 @@ func TestPagesOfObjectsKeepTheirStateInBrowser(t *testing.T) {
 	call("Map", "m", "Put", values)
 	run("storage", "#/object/Map/m", func(b browser) {
 		b.await(".storage", "k000")
-		b.do(chromedp.Click(".stored + .bar button:last-child"))
+		b.do(chromedp.Click(".stored:has(.storage) + .bar button:last-child"))
 		b.await(".storage", "k149")
 		b.do(chromedp.Click(".storage button"))
 		b.staysTrue(shows(".storage pre", "0100"), b.scroll(".stored:has(.storage)", 300),
