@@ -66,13 +66,15 @@ func (u user) click(selector string) {
 	u.Do(chromedp.Click(selector))
 }
 
-// retype selects a text in a field, and types over it.
+// retype selects a text in a field, and types over it. A field takes no focus while its page is
+// still hidden, and the keys would then be lost.
 func (u user) retype(selector, old, text string) {
 	u.Until(fmt.Sprintf(`(f => { const at = f?.value.indexOf(%q) ?? -1
 		if (at < 0) return false
 		f.focus()
 		if (f.type === "number") f.select(); else f.setSelectionRange(at, at + %d)
-		return true })(document.querySelector(%q))`, old, len(old), selector))
+		return document.activeElement === f })(document.querySelector(%q))`,
+		old, len(old), selector))
 	u.Do(chromedp.KeyEvent(text))
 }
 
